@@ -27,8 +27,8 @@ fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<SourceItem>) {
     (stats, events)
 }
 
-/// Waits until the troubles are these: `wanted` looks at all of them in one text, which is empty if there are none.
-async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String {
+/// Waits until the alarms are these: `wanted` looks at all of them in one text, which is empty if there are none.
+async fn alarms(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String {
     let found = async {
         loop {
             let said = stats.get().alarm_messages().join("; ");
@@ -39,7 +39,7 @@ async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String 
         }
     };
     let found = timeout(TIMEOUT, found).await;
-    found.unwrap_or_else(|_| panic!("the troubles are {:?}", stats.get().alarm_messages()))
+    found.unwrap_or_else(|_| panic!("the alarms are {:?}", stats.get().alarm_messages()))
 }
 
 /// The next event of a container.
@@ -59,12 +59,12 @@ async fn an_engine_that_hangs_is_not_taken_for_one_where_nothing_happens() {
     let engine = FakeEngine::start(0);
     let (stats, mut events) = read(&engine);
     engine.followed(1).await;
-    troubles(&stats, str::is_empty).await;
+    alarms(&stats, str::is_empty).await;
     engine.hang(true);
-    let said = troubles(&stats, |said| !said.is_empty()).await;
+    let said = alarms(&stats, |said| !said.is_empty()).await;
     assert!(said.contains("GET /_ping: no answer within 0.1 s"), "{said}");
     engine.hang(false);
-    troubles(&stats, str::is_empty).await;
+    alarms(&stats, str::is_empty).await;
     engine.emit([engine.now_nano()].into_iter());
     assert_eq!(next(&mut events).await.action, "exec_die");
 }
@@ -76,10 +76,10 @@ async fn what_a_proxy_refuses_is_named_for_as_long_as_it_does() {
         engine.refuse(Some(refused));
         let (stats, _events) = read(&engine);
         let request = format!("GET {refused}: 403 Forbidden: by a proxy");
-        let said = troubles(&stats, |said| said.contains(&request)).await;
+        let said = alarms(&stats, |said| said.contains(&request)).await;
         assert!(said.contains("allow this request"), "{said}");
         engine.refuse(None);
-        troubles(&stats, str::is_empty).await;
+        alarms(&stats, str::is_empty).await;
     }
 }
 
@@ -88,7 +88,7 @@ async fn facts_that_a_proxy_refuses_are_not_missing_without_a_word() {
     let engine = FakeEngine::start(0);
     let (stats, mut events) = read(&engine);
     engine.followed(1).await;
-    troubles(&stats, str::is_empty).await;
+    alarms(&stats, str::is_empty).await;
     let die = |nano: i64| {
         format!(
             r#"{{"Type":"container","Action":"die","Actor":{{"ID":"c1"}},"scope":"local","timeNano":{nano}}}"#
@@ -97,12 +97,12 @@ async fn facts_that_a_proxy_refuses_are_not_missing_without_a_word() {
     engine.refuse(Some("/containers/c1"));
     engine.emit_line(die(engine.now_nano()));
     assert_eq!(next(&mut events).await.facts, None);
-    troubles(&stats, |said| said.contains("GET /containers/c1/json: 403")).await;
+    alarms(&stats, |said| said.contains("GET /containers/c1/json: 403")).await;
     // That it is gone is no refusal.
     engine.refuse(None);
     engine.emit_line(die(engine.now_nano()));
     next(&mut events).await;
-    troubles(&stats, str::is_empty).await;
+    alarms(&stats, str::is_empty).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -132,7 +132,7 @@ async fn labels_of_any_length_hide_neither_their_container_nor_others() {
         assert!(event.encode().len() < 1000);
     }
     assert_eq!(others[1].attributes["x"].len(), 9);
-    troubles(&stats, str::is_empty).await;
+    alarms(&stats, str::is_empty).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -53,12 +53,12 @@ async fn an_engine_that_is_not_there_is_waited_for_and_said_to_be_missing() {
         assert!(source.repeats() && !source.waits(), "{name}");
         let (sender, events) = mpsc::channel(4);
         let mut running = tokio::spawn(source.run(Resume::default(), sender));
-        let troubled = async {
-            while stats.get().troubles.is_empty() {
+        let alarmed = async {
+            while stats.get().alarms.is_empty() {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(TIMEOUT, troubled)
+        timeout(TIMEOUT, alarmed)
             .await
             .expect("it says that events are not read");
         assert!(!running.is_finished(), "{name} waits");
@@ -68,7 +68,7 @@ async fn an_engine_that_is_not_there_is_waited_for_and_said_to_be_missing() {
             .unwrap_or_else(|_| panic!("{name} ends when nobody listens"))
             .unwrap()
             .unwrap();
-        stats.change(|stats| stats.troubles.clear());
+        stats.change(|stats| stats.alarms.clear());
     }
 }
 

@@ -3,7 +3,7 @@ import { action, exitCode } from "./container.js";
 import { thisMonth } from "./cost.js";
 import { command, containerLink, h, link, name, note, numbers, quote, table } from "./draw.js";
 import { panel } from "./panel.js";
-import { collectorLink, health, isTroubled, lastHeard } from "./peers.js";
+import { collectorLink, health, lastHeard, needsAttention } from "./peers.js";
 import { ask, told } from "./reader.js";
 import { clock, dayOf, span, stamp, zone } from "./time.js";
 
@@ -35,14 +35,14 @@ const latest = (events) => table([
 // The bills are verified, but only the peer knows which hosts are silent. So the card has no "verified" mark.
 async function loadTasks(options) {
   const [bills, hosts] = await Promise.all([ask({ ask: "tasks" }, options), told("collectors", options.signal)]);
-  return { answer: { bills: bills.answer, hosts: hosts.answer.filter(isTroubled) } };
+  return { answer: { bills: bills.answer, hosts: hosts.answer.filter(needsAttention) } };
 }
 
 function tasks({ bills, hosts }) {
   const task = (title, about, detail) => h("div", { class: "task" }, h("b", {}, title), h("div", {}, about), note(quote(detail)));
   const all = [
     ...bills.map((one) => task(one.title, link(`/bills/${one.name}`, name(one.name)), one.detail)),
-    ...hosts.map((one) => task(`A host is ${one.state}`, collectorLink(one), one.state === "silent" ? `Its collector was last heard ${lastHeard(one)}.` : one.troubles)),
+    ...hosts.map((one) => task(`A host is ${one.state}`, collectorLink(one), one.state === "silent" ? `Its collector was last heard ${lastHeard(one)}.` : one.alarms)),
   ];
   return all.length ? [all.slice(0, ROWS), all.length > ROWS && note(`and ${all.length - ROWS} more`)]
     : note("Nothing. A bill to accept, a dispute or a silent host would show here.");

@@ -5,7 +5,7 @@ import { span } from "./time.js";
 // A peer may be this many blocks behind the others just because it was asked a moment earlier.
 const NEAR = 20;
 
-export const isTroubled = (collector) => ["silent", "in trouble"].includes(collector.state);
+export const needsAttention = (collector) => ["silent", "degraded"].includes(collector.state);
 export const collectorLink = ({ collector }) => containerLink(collector, collector.replace("/collector/", "/"));
 export const lastHeard = (collector) => `${span(Date.now() - collector.last_time_nano / 1e6)} ago`;
 
@@ -41,6 +41,6 @@ export function health(all) {
 
 export const collectors = (all) => (all.length ? table([
   ["Collector", collectorLink],
-  ["State", (one) => h("span", { class: isTroubled(one) && "bad" }, quote([one.state, one.troubles].filter(Boolean).join(": "))), "wraps"],
+  ["State", (one) => h("span", { class: needsAttention(one) && "bad" }, quote([one.state, one.alarms].filter(Boolean).join(": "))), "wraps"],
   ["Heard", lastHeard, "right minor"],
 ], all) : note("No collector has recorded anything yet. Add a host with ", h("code", {}, "e2l network token create"), "."));

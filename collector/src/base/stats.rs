@@ -87,7 +87,7 @@ pub struct Stats {
     /// When the certificate is due for renewal, in seconds since the Unix epoch.
     pub certificate_due: i64,
     /// The active alarms, each with its details, which may be empty.
-    pub troubles: BTreeMap<String, String>,
+    pub alarms: BTreeMap<String, String>,
     /// When this was written, nanoseconds since the Unix epoch.
     pub written_nano: i64,
     /// Whether the source has ended and everything is final.
@@ -114,12 +114,12 @@ impl Stats {
 
     /// Formats each active alarm with its details.
     pub fn alarm_messages(&self) -> Vec<String> {
-        let troubles = self.troubles.iter();
-        let alarm_messages = troubles.map(|(what, why)| match why.as_str() {
+        let alarms = self.alarms.iter();
+        let messages = alarms.map(|(what, why)| match why.as_str() {
             "" => what.clone(),
             why => format!("{what}: {why}"),
         });
-        alarm_messages.collect()
+        messages.collect()
     }
 
     /// How long the oldest event that is not final has waited, nanoseconds; 0 if none waits.
@@ -158,10 +158,10 @@ impl SharedStats {
     pub fn set_alarm_because(&self, what: &str, why: Option<String>) {
         let mut has_changed = false;
         self.change(|stats| {
-            has_changed = stats.troubles.contains_key(what) != why.is_some();
+            has_changed = stats.alarms.contains_key(what) != why.is_some();
             match why {
-                Some(why) => stats.troubles.insert(what.to_owned(), why),
-                None => stats.troubles.remove(what),
+                Some(why) => stats.alarms.insert(what.to_owned(), why),
+                None => stats.alarms.remove(what),
             };
         });
         if has_changed {

@@ -14,11 +14,11 @@ impl Monitored for Monitor {
     }
 
     fn health(&self) -> Result<(), String> {
-        let troubles = self.0.get().alarm_messages();
-        if troubles.is_empty() {
+        let alarms = self.0.get().alarm_messages();
+        if alarms.is_empty() {
             return Ok(());
         }
-        Err(troubles.join("; "))
+        Err(alarms.join("; "))
     }
 }
 
@@ -50,7 +50,7 @@ fn text(stats: &Stats) -> Result<String, String> {
     }
     #[rustfmt::skip]
     let gauges = [
-        ("healthy", "1 if /healthz answers 200", f64::from(stats.troubles.is_empty())),
+        ("healthy", "1 if /healthz answers 200", f64::from(stats.alarms.is_empty())),
         ("spooled_events", "Events that are not final yet", stats.spooled as f64),
         ("lag_seconds", "Age of the oldest event that is not final", stats.lag_nano(now_nano()) as f64 / 1e9),
         ("latency_p50_seconds", "Median time from reading an event until it is final", stats.latency_us.p50 / 1e6),
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stats_are_metrics_and_trouble_is_bad_health() {
+    fn stats_are_metrics_and_an_alarm_is_bad_health() {
         let stats = SharedStats::default();
         let watched = Monitor(stats.clone());
         assert_eq!(watched.health(), Ok(()));
@@ -112,11 +112,11 @@ mod tests {
             assert!(text.lines().any(|found| found == line), "no `{line}` in {text}");
         }
         stats.set_alarm("the disk is full", true);
-        let troubles = "the disk is full; the spool is full".to_owned();
-        assert_eq!(watched.health(), Err(troubles));
+        let alarms = "the disk is full; the spool is full".to_owned();
+        assert_eq!(watched.health(), Err(alarms));
         stats.set_alarm_because("the disk is full", Some("no inodes".to_owned()));
-        let troubles = "the disk is full: no inodes; the spool is full".to_owned();
-        assert_eq!(watched.health(), Err(troubles));
+        let alarms = "the disk is full: no inodes; the spool is full".to_owned();
+        assert_eq!(watched.health(), Err(alarms));
         stats.set_alarm("the disk is full", false);
         assert_eq!(watched.health(), Err("the spool is full".to_owned()));
     }

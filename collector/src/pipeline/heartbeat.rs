@@ -45,7 +45,7 @@ impl Heartbeats {
     /// Returns the time until the next heartbeat, or `None` if none is scheduled. If an alarm begins or ends,
     /// a heartbeat is due earlier.
     pub fn left(&mut self, stats: &Stats, now: Instant) -> Option<Duration> {
-        let news = self.alarms.update(&stats.troubles, now);
+        let news = self.alarms.update(&stats.alarms, now);
         let next = self.next.into_iter().chain(news).min();
         Some(next?.saturating_duration_since(now))
     }
@@ -72,7 +72,7 @@ impl Heartbeats {
             lag_ms: Some(stats.lag_nano(now_nano) / 1_000_000),
             peers_ahead_ms: Some(stats.peers_ahead_ms),
             spooled: Some(stats.spooled),
-            troubles: Some(self.alarms.report(now, is_regular)).filter(|reported| !reported.is_empty()),
+            alarms: Some(self.alarms.report(now, is_regular)).filter(|reported| !reported.is_empty()),
             certificate_expires: due.then_some(stats.certificate_expires),
             ..self.constant.clone()
         }
@@ -103,9 +103,9 @@ impl ReportedAlarms {
 
     /// Updates the active alarms. Returns when a heartbeat must report a change, or `None` if the ledger is
     /// up to date.
-    fn update(&mut self, troubles: &BTreeMap<String, String>, now: Instant) -> Option<Instant> {
-        self.since.retain(|what, _| troubles.contains_key(what));
-        for what in troubles.keys() {
+    fn update(&mut self, alarms: &BTreeMap<String, String>, now: Instant) -> Option<Instant> {
+        self.since.retain(|what, _| alarms.contains_key(what));
+        for what in alarms.keys() {
             self.since.entry(what.clone()).or_insert(now);
         }
         let come = self
@@ -142,14 +142,14 @@ impl ReportedAlarms {
 mod tests {
     use super::*;
 
-    fn stats(troubles: &[&str]) -> Stats {
-        let troubles = troubles.iter().map(|what| ((*what).to_owned(), "why".to_owned()));
+    fn stats(alarms: &[&str]) -> Stats {
+        let alarms = alarms.iter().map(|what| ((*what).to_owned(), "why".to_owned()));
         Stats {
             spooled: 7,
             oldest_unfinal_nano: 42 - 3_000_000,
             engine_ahead_ms: -3,
             component: "built in".to_owned(),
-            troubles: troubles.collect(),
+            alarms: alarms.collect(),
             ..Stats::default()
         }
     }
@@ -171,7 +171,7 @@ mod tests {
             (Some(7), Some(-3), Some(3))
         );
         assert_eq!(reported.component.as_deref(), Some("built in"));
-        assert_eq!((reported.troubles, reported.certificate_expires), (None, None));
+        assert_eq!((reported.alarms, reported.certificate_expires), (None, None));
 
         let stats = Stats {
             certificate_expires: 1000,
@@ -192,17 +192,21 @@ mod tests {
     }
 
     #[test]
-    fn a_trouble_that_lasts_is_said_soon_and_so_is_its_end() {
+    fn a_lasting_alarm_is_reported_soon_and_so_is_its_end() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let left = |seconds| Some(Duration::from_secs(seconds));
         let mut heartbeat = Heartbeats::new(left(600), "docker", (start, 5));
         let (well, ill) = (stats(&[]), stats(&["the engine hangs", "the disk is full"]));
         let reported = |heartbeat: &mut Heartbeats, stats: &Stats, at: Instant| {
-            heartbeat.beat(stats, (at, 42)).troubles.unwrap_or_default()
+            heartbeat.beat(stats, (at, 42)).alarms.unwrap_or_default()
         };
         heartbeat.left(&ill, start);
-        assert_eq!(reported(&mut heartbeat, &ill, start), "", "a start is no trouble");
+        assert_eq!(
+            reported(&mut heartbeat, &ill, start),
+            "",
+            "a start raises no alarm"
+        );
         assert_eq!(heartbeat.left(&ill, after(1)), left(9));
         assert_eq!(heartbeat.left(&well, after(5)), left(595), "it was over soon");
         assert_eq!(heartbeat.left(&ill, after(20)), left(10));

@@ -115,7 +115,7 @@ impl Pipeline {
     }
 
     fn unconfirmed_runs(&self) -> impl Iterator<Item = (i64, &str)> {
-        let is_reading = !self.stats.get().troubles.contains_key(NOT_READ);
+        let is_reading = !self.stats.get().alarms.contains_key(NOT_READ);
         // If the source is not a container engine, nothing could confirm a run, so none is listed.
         let known = self.inventories.map(|_| self.spool.recorded());
         known

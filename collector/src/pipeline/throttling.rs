@@ -45,8 +45,8 @@ impl Throttling {
         self.reported = Some(now);
         let advice = format!("stop noisy containers such as {container}, or raise that limit");
         tracing::error!(alarm = true, "{}: {advice}", self.cause);
-        for trouble in [QUOTA_LOW, SPOOL_LOW] {
-            stats.set_alarm_because(trouble, (trouble == self.cause).then(|| advice.clone()));
+        for alarm in [QUOTA_LOW, SPOOL_LOW] {
+            stats.set_alarm_because(alarm, (alarm == self.cause).then(|| advice.clone()));
         }
     }
 }

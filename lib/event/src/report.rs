@@ -180,7 +180,7 @@ report! {
         /// BLAKE3 hash of the collector's executable.
         executable: Option<String>,
         /// The alarms that currently keep the collector from recording everything, as a human-readable list.
-        troubles: Option<String>,
+        alarms: Option<String>,
         /// Number of spooled events that are not final yet.
         spooled: Option<u64>,
         /// Age of the oldest event that is not final yet, in milliseconds.

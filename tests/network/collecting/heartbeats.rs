@@ -113,11 +113,11 @@ fn a_collector_that_does_not_see_its_engine_says_so_on_the_ledger() {
     // Only a collector that has worked before waits for its engine.
     CollectorProcess::synthetic(&network, 1).stop(&network);
     let collector = CollectorProcess::of_engine(&network, 1, Path::new("/nonexistent/docker.sock"));
-    let found = wait_until("the ledger has its trouble", TIMEOUT, || {
+    let found = wait_until("the ledger has its alarm", TIMEOUT, || {
         let found = network.json("user", &["status", "collectors"])[0].clone();
-        (found["state"] == "in trouble").then_some(found)
+        (found["state"] == "degraded").then_some(found)
     });
-    assert_eq!(found["troubles"], "the engine's events are not read", "{found}");
+    assert_eq!(found["alarms"], "the engine's events are not read", "{found}");
     collector.stop(&network);
 }
 

@@ -260,7 +260,7 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         parts.push(reason.to_owned());
     }
     parts.extend(
-        attribute("troubles")
+        attribute("alarms")
             .filter(|_| event.r#type == "collector")
             .map(str::to_owned),
     );

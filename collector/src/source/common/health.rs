@@ -129,23 +129,23 @@ impl Failures {
 mod tests {
     use super::*;
 
-    fn troubles(stats: &SharedStats) -> Vec<String> {
-        stats.get().troubles.into_values().collect()
+    fn alarms(stats: &SharedStats) -> Vec<String> {
+        stats.get().alarms.into_values().collect()
     }
 
     #[test]
-    fn it_is_one_trouble_with_every_reason_once() {
+    fn it_is_one_alarm_with_every_reason_once() {
         let stats = SharedStats::default();
         let health = EngineHealth::new(stats.clone());
         health.mark_failing(RequestKind::State, "GET /a: refused");
         health.mark_failing(RequestKind::Facts, "GET /b: refused");
         health.mark_failing(RequestKind::Tasks, "GET /a: refused");
-        assert_eq!(troubles(&stats), ["GET /a: refused; GET /b: refused"]);
+        assert_eq!(alarms(&stats), ["GET /a: refused; GET /b: refused"]);
         health.mark_working(RequestKind::State);
         health.mark_working(RequestKind::Facts);
-        assert_eq!(troubles(&stats), ["GET /a: refused"]);
+        assert_eq!(alarms(&stats), ["GET /a: refused"]);
         health.mark_working(RequestKind::Tasks);
-        assert!(troubles(&stats).is_empty());
+        assert!(alarms(&stats).is_empty());
     }
 
     #[test]
@@ -154,12 +154,12 @@ mod tests {
         let (health, mut failures) = (EngineHealth::new(stats.clone()), Failures::default());
         let slow = Err("GET /info: no answer");
         failures.note(&health, &slow, false);
-        assert!(troubles(&stats).is_empty());
+        assert!(alarms(&stats).is_empty());
         failures.note(&health, &slow, false);
-        assert_eq!(troubles(&stats), ["GET /info: no answer"]);
+        assert_eq!(alarms(&stats), ["GET /info: no answer"]);
         failures.note::<&str>(&health, &Ok(()), false);
-        assert!(troubles(&stats).is_empty());
+        assert!(alarms(&stats).is_empty());
         failures.note(&health, &Err("GET /info: refused"), true);
-        assert_eq!(troubles(&stats), ["GET /info: refused"]);
+        assert_eq!(alarms(&stats), ["GET /info: refused"]);
     }
 }

@@ -38,8 +38,8 @@ impl Monitored for MetricsSource {
         if votes && self.monitor.ordering.running().is_none() {
             return Err("this peer does not take part in ordering yet".to_owned());
         }
-        let trouble = self.monitor.network_health.lock().local_alarm(Instant::now());
-        trouble.map_or(Ok(()), Err)
+        let alarm = self.monitor.network_health.lock().local_alarm(Instant::now());
+        alarm.map_or(Ok(()), Err)
     }
 
     /// Returns lines on the ledger's progress, the leader and the unreachable peers.

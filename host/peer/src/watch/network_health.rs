@@ -274,12 +274,12 @@ mod tests {
             ..working(6)
         };
         network_health.observe(observation, at(0));
-        let trouble = network_health.local_alarm(at(10)).unwrap();
-        assert!(trouble.contains("block 7 is not endorsed by user"), "{trouble}");
+        let alarm = network_health.local_alarm(at(10)).unwrap();
+        assert!(alarm.contains("block 7 is not endorsed by user"), "{alarm}");
     }
 
     #[test]
-    fn an_idle_ledger_is_no_trouble_and_one_that_leaves_work_waiting_is() {
+    fn an_idle_ledger_raises_no_alarm_and_one_that_leaves_work_waiting_does() {
         let (mut network_health, at) = begin();
         network_health.observe(Observation::default(), at(0));
         assert_eq!(network_health.progress(at(1000)), LedgerProgress::Idle);
@@ -356,7 +356,7 @@ mod tests {
             assert_eq!(
                 network_health.local_alarm(at(9)),
                 None,
-                "an election is no trouble"
+                "an election raises no alarm"
             );
             network_health.observe(observation, at(9));
             assert_eq!(network_health.local_alarm(at(10)), Some(why.to_string()));
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_only_others_hear_is_named_and_is_no_trouble() {
+    fn a_leader_that_only_others_hear_is_named_and_raises_no_alarm() {
         let (mut network_health, at) = begin();
         let named = ReportedLeader {
             raft_id: 3,
@@ -436,7 +436,7 @@ mod tests {
             said.contains("the peer of user leads, as the peers of developer, user say"),
             "{said}"
         );
-        // If they lie, work waits here, and that is trouble.
+        // If they lie, work waits here, and that raises an alarm.
         let observation = Observation {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named)),
             ..working(0)
@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_say_of_their_work_is_told_and_is_no_trouble_of_this_peer() {
+    fn what_others_say_of_their_work_is_told_and_raises_no_local_alarm() {
         let (mut network_health, at) = begin();
         let observation = Observation {
             work_of_others: actors(["provider"]),

@@ -112,7 +112,7 @@ fn update_alarms(monitor: &Monitor, now: Instant) {
         .or_else(reported_alarm)
         .filter(|_| !monitor.chain.agreement.is_halted())
     {
-        Some(trouble) => monitor.process.alarms.raise(Cause::Standstill, trouble),
+        Some(alarm) => monitor.process.alarms.raise(Cause::Standstill, alarm),
         None => monitor.process.alarms.clear(&Cause::Standstill),
     }
     let away = network_health.away(now);

@@ -33,7 +33,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
             last_heard_nano: heard.map_or(0, |heard| heard.at_nano),
         }
     });
-    let trouble = network_health
+    let standstill = network_health
         .local_alarm(now)
         .or_else(|| network_health.reported_alarm(now));
     StatusReply {
@@ -63,7 +63,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
         scrub_pass_nano: monitor.integrity.progress.last_pass_nano(),
         alarms: monitor.process.alarms.active(),
         ledger: network_health.progress(now).to_string(),
-        trouble: trouble.unwrap_or_default(),
+        standstill: standstill.unwrap_or_default(),
         certificate_expires: expiry.ends,
         certificate_is_due: expiry.is_due(unix_now()),
         transactions: final_transactions(chain),

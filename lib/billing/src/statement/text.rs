@@ -246,7 +246,7 @@ impl Statement {
             .any(|line| line.reasons.contains(&Uncertainty::Unconfirmed.code()))
         {
             remarks.push(
-                "A later statement corrects runs that are confirmed in time. `e2l status collectors` shows the trouble.".to_owned(),
+                "A later statement corrects runs that are confirmed in time. `e2l status collectors` shows why.".to_owned(),
             );
         }
         for one in &self.corrections {

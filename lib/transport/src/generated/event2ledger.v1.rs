@@ -564,7 +564,7 @@ pub struct StatusReply {
     pub ledger: ::prost::alloc::string::String,
     /// Why this peer cannot get envelopes onto the ledger, in one sentence; empty if it can.
     #[prost(string, tag = "23")]
-    pub trouble: ::prost::alloc::string::String,
+    pub standstill: ::prost::alloc::string::String,
     /// Last second of the validity of this peer's certificate, since the Unix epoch.
     #[prost(int64, tag = "24")]
     pub certificate_expires: i64,

@@ -260,7 +260,7 @@ fn run_workloads(cluster: &Cluster) {
     cluster.run(
         "kubectl delete clusterrolebinding e2l:e2l:e2l; kubectl -n e2l delete pod -l app.kubernetes.io/name=e2l-collector",
     );
-    cluster.wait_for("e2l status collectors | grep 'in trouble'");
+    cluster.wait_for("e2l status collectors | grep degraded");
     cluster.run_pod("acme", "unnamed", 2);
     cluster.wait_for("e2l history unnamed -o json | grep event2ledger.missing");
     cluster.upgrade("");

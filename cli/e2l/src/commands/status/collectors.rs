@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 const FIELDS: [&str; 23] = [
     "collector",
     "state",
-    "troubles",
+    "alarms",
     "incarnation",
     "last_batch",
     "last_height",
@@ -56,12 +56,12 @@ pub async fn run(session: &Session) -> CliResult<()> {
         Column::new("SOURCE").shrink(12).optional(7),
     ]);
     let (mut items, mut silent): (Vec<Value>, usize) = (Vec::new(), 0);
-    let (mut troubles, mut expiring, mut limited) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut alarms, mut expiring, mut limited) = (Vec::new(), Vec::new(), Vec::new());
     for status in &reply.collectors {
         let heartbeat = heartbeat_of(status)?;
         silent += usize::from(status.silent);
         expiring.extend(expiry(status, &heartbeat, unix_now()));
-        troubles.extend(heartbeat.troubles.as_ref().map(|alarms| {
+        alarms.extend(heartbeat.alarms.as_ref().map(|alarms| {
             let (alarms, moment) = (sanitise(alarms), stamp(status.heartbeat_time_nano));
             format!("{} said at {moment} UTC: {alarms}", status.member)
         }));
@@ -97,7 +97,7 @@ pub async fn run(session: &Session) -> CliResult<()> {
         "{count}{silent}, at height {}: not verified; `e2l history COLLECTOR` proves a collector's reports",
         reply.height
     ));
-    troubles.iter().for_each(|trouble| session.note(trouble));
+    alarms.iter().for_each(|alarm| session.note(alarm));
     Ok(())
 }
 
@@ -143,7 +143,7 @@ fn state(status: &CollectorStatus, heartbeat: &Heartbeat) -> (&'static str, Styl
     match (status.silent, status.heartbeat.is_empty()) {
         (true, _) => ("silent", Style::Bad),
         // The collector is running, but its heartbeat reports alarms.
-        (false, false) if heartbeat.troubles.is_some() => ("in trouble", Style::Bad),
+        (false, false) if heartbeat.alarms.is_some() => ("degraded", Style::Bad),
         (false, false) => ("heard", Style::Good),
         // The collector has not announced heartbeats yet, or its source is not a container engine.
         (false, true) => ("no heartbeat", Style::Dim),
@@ -189,7 +189,7 @@ fn item(status: &CollectorStatus, heartbeat: &Heartbeat) -> Value {
     json!({
         "collector": status.member,
         "state": state(status, heartbeat).0,
-        "troubles": heartbeat.troubles,
+        "alarms": heartbeat.alarms,
         "incarnation": status.incarnation,
         "last_batch": status.last_batch,
         "last_height": status.last_height,
@@ -219,20 +219,20 @@ mod tests {
 
     #[test]
     fn one_that_does_not_see_what_happens_is_not_just_heard() {
-        let of = |silent, heartbeat: &'static [u8], troubles: &str| {
+        let of = |silent, heartbeat: &'static [u8], alarms: &str| {
             let status = CollectorStatus {
                 silent,
                 heartbeat: heartbeat.into(),
                 ..CollectorStatus::default()
             };
             let heartbeat = Heartbeat {
-                troubles: (!troubles.is_empty()).then(|| troubles.to_owned()),
+                alarms: (!alarms.is_empty()).then(|| alarms.to_owned()),
                 ..Heartbeat::default()
             };
             state(&status, &heartbeat).0
         };
         assert_eq!(of(false, b"x", ""), "heard");
-        assert_eq!(of(false, b"x", "the engine hangs"), "in trouble");
+        assert_eq!(of(false, b"x", "the engine hangs"), "degraded");
         assert_eq!(of(true, b"x", "the engine hangs"), "silent");
         assert_eq!(of(false, b"", ""), "no heartbeat");
     }

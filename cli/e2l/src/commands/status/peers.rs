@@ -269,7 +269,7 @@ fn overview(answers: &[Answer]) -> Table {
                     Cell::new(&view.raft_role, if leads { Style::Good } else { Style::Plain }),
                     Cell::new(
                         &view.ledger,
-                        if view.trouble.is_some() {
+                        if view.standstill.is_some() {
                             Style::Bad
                         } else {
                             Style::Plain

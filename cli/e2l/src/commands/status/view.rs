@@ -34,7 +34,7 @@ pub(super) struct StatusView {
     /// The ledger's progress: moves, idle, or stands still.
     pub(super) ledger: String,
     /// The reason why the peer cannot bring envelopes to the ledger, if there is one.
-    pub(super) trouble: Option<String>,
+    pub(super) standstill: Option<String>,
     /// When the peer's certificate expires, in seconds since the Unix epoch.
     pub(super) certificate_expires: i64,
     /// Whether the peer's certificate should be renewed now.
@@ -107,7 +107,7 @@ impl StatusView {
             scrub_pass_nano: Some(status.scrub_pass_nano).filter(|nano| *nano != 0),
             alarms: alarms.collect(),
             ledger: status.ledger,
-            trouble: Some(status.trouble).filter(|trouble| !trouble.is_empty()),
+            standstill: Some(status.standstill).filter(|standstill| !standstill.is_empty()),
             certificate_expires: status.certificate_expires,
             certificate_is_due: status.certificate_is_due,
             storage: status.storage.as_ref().map(StorageView::from),
@@ -140,7 +140,7 @@ pub(super) const FIELDS: [&str; 27] = [
     "scrub_pass_nano",
     "alarms",
     "ledger",
-    "trouble",
+    "standstill",
     "certificate_expires",
     "certificate_is_due",
     "storage",
