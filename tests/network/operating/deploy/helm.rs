@@ -180,18 +180,23 @@ fn number(row: &Value, field: &str) -> f64 {
 /// Compares one container's runs and usage with the truth.
 fn check(name: &str, truth: &Truth, runs: &[&Value], usage: &Value) {
     let context = format!("{name}: {truth:?}\n{runs:?}\n{usage}");
+    let (least, most) = (number(usage, "run_seconds"), number(usage, "run_seconds_most"));
     for run in runs {
         // A time that only the API server knew is dated at the end of its second.
         let [start, end] =
             ["started_nano", "ended_nano"].map(|field| (run[field].as_i64().unwrap() - 1) / 1_000_000_000);
         let ended = truth.runs.get(&start).unwrap_or_else(|| panic!("{context}"));
-        assert!(
-            ended.is_none_or(|ended| ended == (end, run["exit_code"].as_i64().unwrap())),
-            "{context}"
-        );
+        let Some((true_end, exit_code)) = *ended else {
+            continue;
+        };
+        let is_right = match run["end"].as_str() {
+            // Kubernetes forgets the end of a run that is followed by others during an outage.
+            Some("unknown") => name.contains("crash") && most - least >= (true_end - end - 1) as f64,
+            _ => end == true_end && run["exit_code"] == exit_code,
+        };
+        assert!(is_right, "{context}");
     }
     assert_eq!(usage["restarts"], truth.restarts, "{context}");
-    let (least, most) = (number(usage, "run_seconds"), number(usage, "run_seconds_most"));
     // Only of a crash loop has Kubernetes forgotten runs. Each takes two seconds.
     let hidden = truth.runs.len() - runs.len();
     assert!(
@@ -249,8 +254,15 @@ fn run_workloads(cluster: &Cluster) {
     ));
     cluster.upgrade("--set collector.env.E2L_COLLECTOR_HEARTBEAT_EVERY_S=2");
 
+    // This pod runs when the collector stops, and begins its crash loop during the outage.
+    cluster.run(
+        "kubectl -n acme run crash-later --image localhost/busybox:1 --command -- \
+            sh -c 'until [ -e /dev/shm/crash ]; do sleep 0.1; done; sleep 2; exit 3'",
+    );
+    cluster.wait_for("e2l history crash-later | grep start");
     cluster.upgrade("--set collector.nodeSelector.away=always");
     cluster.wait_for("! kubectl -n e2l get pods | grep e2l-collector");
+    cluster.run("kubectl -n acme exec crash-later -- touch /dev/shm/crash");
     cluster.run_pod("acme", "unseen", 4);
     cluster.run("kubectl -n acme run crash-unseen --image localhost/busybox:1 --command -- sh -c 'sleep 2; exit 3'; sleep 30");
     cluster
