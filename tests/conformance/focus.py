@@ -13,8 +13,10 @@ from fractions import Fraction
 NOT_NULL = """BilledCost BillingAccountId BillingCurrency BillingPeriodStart BillingPeriodEnd ChargeCategory ChargePeriodStart ChargePeriodEnd
     ContractedCost EffectiveCost HostProviderName InvoiceIssuerName ListCost ServiceCategory ServiceName ServiceProviderName""".split()
 NULLABLE = "BillingAccountName ChargeClass ChargeDescription PricingQuantity PricingUnit".split()
-# InvoiceId must be null without an invoice, or not null with one. The validator tries both branches and reports the one that does not apply.
-OTHER_BRANCH = {"InvoiceId-C-004-C"}
+# The validator cannot know whether an invoice exists. It checks InvoiceId by both rules, and reports the one that does not apply.
+NULL_WITHOUT_INVOICE, SET_WITH_INVOICE = "InvoiceId-C-004-C", "InvoiceId-C-005-C"
+# A purchase that covers future charges has an EffectiveCost of 0. The validator demands that of every purchase, also of a monthly fee.
+ZERO_IF_PREPAID = "EffectiveCost-C-005-C"
 
 
 def check_row(row):
@@ -28,12 +30,13 @@ def check_row(row):
         assert Fraction(row["PricingQuantity"]) * Fraction(row["ListUnitPrice"]) == Fraction(row["ListCost"]), row
 
 
-def validate(python, path):
+def validate(python, path, is_draft):
     # The validator finds its list of currencies only from the directory that it is installed in.
     packages = subprocess.check_output([python, "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"], text=True).strip()
     command = [python, "-m", "focus_validator.main", "--data-file", path, "--validate-version", "1.2", "--block-download"]
     said = subprocess.check_output(command, cwd=packages, text=True, stderr=subprocess.STDOUT)
-    assert set(re.findall(r"(\S+): FAIL", said)) <= OTHER_BRANCH and "InvoiceId-C-003-C: PASS" in said, said
+    not_applicable = {ZERO_IF_PREPAID, SET_WITH_INVOICE if is_draft else NULL_WITHOUT_INVOICE}
+    assert set(re.findall(r"(\S+): FAIL", said)) <= not_applicable and "InvoiceId-C-003-C: PASS" in said, said
     print(re.search(r"Total: .*", said).group())
 
 
@@ -44,4 +47,4 @@ assert rows and sum(Fraction(row["BilledCost"]) for row in rows) == Fraction(tot
 for row in rows:
     check_row(row)
 if python := os.environ.get("E2L_FOCUS_PYTHON"):
-    validate(python, os.path.abspath(path))
+    validate(python, os.path.abspath(path), rows[0]["x_Status"] == "draft")
