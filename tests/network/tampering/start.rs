@@ -1,5 +1,5 @@
-//! Edits of what a peer rests on: the state, the newest block, what the store knows of itself. A start finds each, sets
-//! the ledger aside and begins a new one; or what is lost is no more than a crash may lose.
+//! Edits of the state, its Merkle map, the newest block and the store's metadata. A peer that starts detects each
+//! edit, sets the ledger aside and begins a new one, unless no more is lost than a crash may lose.
 
 use crate::blocks::is_kept;
 use crate::edits::{Edited, Kinds, edit};
@@ -11,8 +11,9 @@ use e2l_store::RawRecord;
 use fastrand::Rng;
 
 /// Columns edited here; of those of blocks only the newest.
-const COLUMNS: [(&str, bool); 6] = [
+const COLUMNS: [(&str, bool); 7] = [
     ("state", false),
+    ("map", false),
     ("headers", true),
     ("blocks", true),
     ("transactions", true),
@@ -30,7 +31,7 @@ pub fn tamper(fixture: &PeerFiles, random: &mut Rng, edits: u64, kinds: &mut Kin
         let (column, forge) = COLUMNS[random.usize(..COLUMNS.len())];
         let newest = fixture.height.to_be_bytes();
         let is_here = |record: &RawRecord| match column {
-            "state" => true,
+            "state" | "map" => true,
             "meta" => !is_kept(&record.key),
             _ => record.key.starts_with(&newest),
         };
