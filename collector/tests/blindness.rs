@@ -27,12 +27,14 @@ fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<SourceItem>) {
     (stats, events)
 }
 
-/// Waits until the alarms are these: `wanted` looks at all of them in one text, which is empty if there are none.
-async fn alarms(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String {
+/// Polls the active alarms until their joined messages satisfy `predicate`, and returns that string.
+///
+/// The string is empty if no alarm is active. Panics after `TIMEOUT`.
+async fn wait_for_alarms(stats: &SharedStats, predicate: impl Fn(&str) -> bool) -> String {
     let found = async {
         loop {
             let said = stats.get().alarm_messages().join("; ");
-            if wanted(&said) {
+            if predicate(&said) {
                 return said;
             }
             sleep(Duration::from_millis(5)).await;
@@ -59,12 +61,12 @@ async fn an_engine_that_hangs_is_not_taken_for_one_where_nothing_happens() {
     let engine = FakeEngine::start(0);
     let (stats, mut events) = read(&engine);
     engine.followed(1).await;
-    alarms(&stats, str::is_empty).await;
+    wait_for_alarms(&stats, str::is_empty).await;
     engine.hang(true);
-    let said = alarms(&stats, |said| !said.is_empty()).await;
+    let said = wait_for_alarms(&stats, |said| !said.is_empty()).await;
     assert!(said.contains("GET /_ping: no answer within 0.1 s"), "{said}");
     engine.hang(false);
-    alarms(&stats, str::is_empty).await;
+    wait_for_alarms(&stats, str::is_empty).await;
     engine.emit([engine.now_nano()].into_iter());
     assert_eq!(next(&mut events).await.action, "exec_die");
 }
@@ -76,10 +78,10 @@ async fn what_a_proxy_refuses_is_named_for_as_long_as_it_does() {
         engine.refuse(Some(refused));
         let (stats, _events) = read(&engine);
         let request = format!("GET {refused}: 403 Forbidden: by a proxy");
-        let said = alarms(&stats, |said| said.contains(&request)).await;
+        let said = wait_for_alarms(&stats, |said| said.contains(&request)).await;
         assert!(said.contains("allow this request"), "{said}");
         engine.refuse(None);
-        alarms(&stats, str::is_empty).await;
+        wait_for_alarms(&stats, str::is_empty).await;
     }
 }
 
@@ -88,7 +90,7 @@ async fn facts_that_a_proxy_refuses_are_not_missing_without_a_word() {
     let engine = FakeEngine::start(0);
     let (stats, mut events) = read(&engine);
     engine.followed(1).await;
-    alarms(&stats, str::is_empty).await;
+    wait_for_alarms(&stats, str::is_empty).await;
     let die = |nano: i64| {
         format!(
             r#"{{"Type":"container","Action":"die","Actor":{{"ID":"c1"}},"scope":"local","timeNano":{nano}}}"#
@@ -97,12 +99,12 @@ async fn facts_that_a_proxy_refuses_are_not_missing_without_a_word() {
     engine.refuse(Some("/containers/c1"));
     engine.emit_line(die(engine.now_nano()));
     assert_eq!(next(&mut events).await.facts, None);
-    alarms(&stats, |said| said.contains("GET /containers/c1/json: 403")).await;
+    wait_for_alarms(&stats, |said| said.contains("GET /containers/c1/json: 403")).await;
     // That it is gone is no refusal.
     engine.refuse(None);
     engine.emit_line(die(engine.now_nano()));
     next(&mut events).await;
-    alarms(&stats, str::is_empty).await;
+    wait_for_alarms(&stats, str::is_empty).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -132,7 +134,7 @@ async fn labels_of_any_length_hide_neither_their_container_nor_others() {
         assert!(event.encode().len() < 1000);
     }
     assert_eq!(others[1].attributes["x"].len(), 9);
-    alarms(&stats, str::is_empty).await;
+    wait_for_alarms(&stats, str::is_empty).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

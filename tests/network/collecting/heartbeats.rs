@@ -113,7 +113,7 @@ fn a_collector_that_does_not_see_its_engine_says_so_on_the_ledger() {
     // Only a collector that has worked before waits for its engine.
     CollectorProcess::synthetic(&network, 1).stop(&network);
     let collector = CollectorProcess::of_engine(&network, 1, Path::new("/nonexistent/docker.sock"));
-    let found = wait_until("the ledger has its alarm", TIMEOUT, || {
+    let found = wait_until("a heartbeat reports the alarm", TIMEOUT, || {
         let found = network.json("user", &["status", "collectors"])[0].clone();
         (found["state"] == "degraded").then_some(found)
     });

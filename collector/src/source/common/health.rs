@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_one_alarm_with_every_reason_once() {
+    fn failing_requests_raise_one_alarm_that_lists_each_reason_once() {
         let stats = SharedStats::default();
         let health = EngineHealth::new(stats.clone());
         health.mark_failing(RequestKind::State, "GET /a: refused");

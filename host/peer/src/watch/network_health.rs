@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_ledger_raises_no_alarm_and_one_that_leaves_work_waiting_does() {
+    fn a_standstill_raises_an_alarm_only_with_pending_work() {
         let (mut network_health, at) = begin();
         network_health.observe(Observation::default(), at(0));
         assert_eq!(network_health.progress(at(1000)), LedgerProgress::Idle);
@@ -436,7 +436,7 @@ mod tests {
             said.contains("the peer of user leads, as the peers of developer, user say"),
             "{said}"
         );
-        // If they lie, work waits here, and that raises an alarm.
+        // If the other peers report a leader falsely, envelopes stay pending here, which raises an alarm.
         let observation = Observation {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named)),
             ..working(0)
@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_say_of_their_work_is_told_and_raises_no_local_alarm() {
+    fn pending_work_of_other_peers_is_reported_and_raises_no_local_alarm() {
         let (mut network_health, at) = begin();
         let observation = Observation {
             work_of_others: actors(["provider"]),
