@@ -7,7 +7,7 @@ SHELL := /bin/bash
 export PATH := $(PATH):$(HOME)/.cargo/bin
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 
-.PHONY: help setup build chaincode interfaces demo build-tests test test-long fuzz check fmt bench instructions dist images
+.PHONY: help setup build chaincode interfaces demo build-tests test test-long fuzz check lint deny fmt bench instructions dist images
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -47,13 +47,30 @@ test-long: build-tests ## what takes longer than CI may: E2L_SEEDS=10000 E2L_ROU
 fuzz: setup ## fuzz every decoder and verifier, E2L_SECONDS=60 each (installs cargo-fuzz where it is missing)
 	@scripts/fuzz.sh $(or $(E2L_SECONDS),60)
 
-check: ## format, lints, dependency rules and the tests that take seconds
-	cargo fmt --all --check
+check: lint deny ## format, lints, dependency rules, advisories and the tests that take seconds
 	cargo fmt --all --check --manifest-path tests/fuzz/Cargo.toml
-	cargo clippy --workspace --all-targets --locked -- -D warnings
-	@if command -v cargo-deny >/dev/null; then cargo deny --offline check bans licenses sources; \
-	    else echo 'check: cargo-deny is not installed: licenses and sources were not checked (cargo install cargo-deny)'; fi
 	@scripts/test.sh --fast
+
+lint: ## format, lints and types of Rust, shell, Python and JavaScript (installs the linters)
+	@scripts/setup.sh --lint
+	@scripts/lint.sh
+
+# The workspaces that ship as WebAssembly.
+GUESTS := $(dir $(wildcard cli/console/verifier/Cargo.lock chaincode/*/Cargo.lock chaincode/examples/*/Cargo.lock))
+ADVISORY_DB = $(shell sed -n 's/^db-urls = \["\(.*\)"\]/\1/p' deny.toml)
+
+deny: ## check the dependencies with cargo-deny: bans, licences, sources, and advisories if their database answers
+	@if ! command -v cargo-deny >/dev/null; then \
+	    echo 'deny: cargo-deny is not installed: licenses, sources and advisories were not checked (cargo install cargo-deny)'; exit; fi; \
+	cargo deny --locked check bans licenses sources || exit; \
+	if ! GIT_TERMINAL_PROMPT=0 timeout 5 git ls-remote $(ADVISORY_DB) HEAD >/dev/null 2>&1; then \
+	    echo 'deny: $(ADVISORY_DB) cannot be reached: advisories were not checked'; exit; fi; \
+	status=0; cargo deny --locked check advisories || status=1; \
+	for guest in $(GUESTS); do \
+	    printf '%s: ' $$guest; \
+	    cargo deny --locked --manifest-path $${guest}Cargo.toml --target wasm32-unknown-unknown \
+	        check --config deny.toml --disable-fetch --allow advisory-not-detected advisories || status=1; \
+	done; exit $$status
 
 fmt: ## format the code
 	cargo fmt --all

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# Brings what building event2ledger needs, and with --tests what its tests need: Debian packages, the Rust
-# toolchain and the WebAssembly target. Says what it installs and why; changes nothing that is there.
+# Brings what building event2ledger needs, and with --tests or --lint what those need too: Debian packages, the
+# Rust toolchain and the WebAssembly target. Says what it installs and why; changes nothing that is there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 say() { printf 'setup: %s\n' "$*" >&2; }
 fail() { say "$*"; exit 1; }
 
-with_tests=no
+with_tests=no with_lint=no
 case "${1:-}" in
     '') ;;
     --tests) with_tests=yes ;;
-    *) fail "unknown argument \`$1\`: use scripts/setup.sh [--tests]" ;;
+    --lint) with_lint=yes ;;
+    *) fail "unknown argument \`$1\`: use scripts/setup.sh [--tests | --lint]" ;;
 esac
 
 if [ "$(uname -m)" = x86_64 ] && ! grep -qw sse4_2 /proc/cpuinfo; then
@@ -67,6 +68,10 @@ find_missing() {
     has_libclang || need libclang-dev "generates the Rust bindings of RocksDB"
     has_tool pkg-config || need pkg-config "finds system libraries during the build"
     has_tool python3 || need python3 "lists a release's components; second implementation of the formats"
+    if [ "$with_lint" = yes ]; then
+        has_tool shellcheck || need shellcheck "lints shell scripts"
+        can_make_venv || need python3-venv "the linters of Python and JavaScript come from PyPI (scripts/lint.sh)"
+    fi
     [ "$with_tests" = yes ] || return 0
     can_make_venv || need python3-venv "blake3 and cryptography from PyPI for it (scripts/python.sh)"
     has_tool ip || need iproute2 "network namespaces of the Swarm test"
