@@ -1,11 +1,11 @@
-//! The console's verifier: `e2l-reader`, `e2l-usage` and `e2l-billing` as WebAssembly, for browsers.
+//! The console's verifier: `e2l-query` as WebAssembly, for browsers.
 //!
 //! It trusts only the genesis, and runs the same verification as `e2l`. It has no network access, so the page
 //! fetches for it:
 //!
 //! ```text
-//! page ── begin(question) ──► Readings ─► Question ─► cost, find, ledger, tariffs, usage
-//!      ◄─ go-on: requests ─── PageSource ◄─ Verifier ◄─ Session ◄──┘
+//! page ── begin(question) ──► Readings ─► Question ──────────────┐
+//!      ◄─ go-on: requests ─── PageSource ◄─ Verifier ◄─ Reader ◄─┘
 //!      ── answer, fail ─────►
 //! ```
 //!
@@ -13,15 +13,9 @@
 //! `verify.html`, and needs no requests.
 
 mod bill;
-mod cost;
-mod find;
-mod ledger;
+mod cache;
 mod page_source;
-mod question;
 mod reading;
-mod session;
-mod tariffs;
-mod usage;
 
 use reading::Readings;
 use std::cell::RefCell;

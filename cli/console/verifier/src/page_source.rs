@@ -8,16 +8,13 @@ use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
 
-/// Why a question has no verified answer.
+/// Why a request has no verified answer.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     /// The peer's answer has no valid proof.
     #[error(transparent)]
     Unproven(#[from] Unproven),
-    /// The proven ledger yields a different statement than the issuer has signed.
-    #[error("{0}")]
-    FalseStatement(String),
-    /// The peer has not answered, or the question cannot be answered.
+    /// The peer has not answered, or its answer is incomplete.
     #[error("{0}")]
     NoAnswer(String),
 }
@@ -89,13 +86,6 @@ impl PageSource {
         Ok(parts)
     }
 
-    /// Asks the peer for the transaction whose id begins with these hexadecimal digits. The result is not
-    /// verified.
-    pub async fn transaction(&self, digits: &str) -> Result<Option<Digest>, Failure> {
-        let parts = self.ask(format!("transaction?transaction={digits}")).await?;
-        Ok(parts.first().and_then(|id| id.first_chunk().copied()).map(Digest))
-    }
-
     async fn one(&self, path: String) -> Result<Bytes, Failure> {
         let mut parts = self.ask(path).await?.into_iter();
         parts
@@ -120,6 +110,11 @@ impl Source for PageSource {
 
     async fn receipt(&self, id: &Digest) -> Result<Bytes, Failure> {
         self.one(format!("receipt?transaction={id}")).await
+    }
+
+    async fn transaction_id(&self, digits: &str) -> Result<Option<Digest>, Failure> {
+        let parts = self.ask(format!("transaction?transaction={digits}")).await?;
+        Ok(parts.first().and_then(|id| id.first_chunk().copied()).map(Digest))
     }
 
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, Failure> {

@@ -1,11 +1,11 @@
 //! A minimal async executor. Each question runs as a future, called a *reading*, which is polled only when
 //! the console's page calls `go-on`.
 
+use crate::cache::MemoryCache;
 use crate::page_source::{Failure, PageSource};
-use crate::question::Question;
-use crate::session::{MemoryCache, Session};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile};
+use e2l_query::{QueryError, Question, Reader, VerifiedAnswer};
 use e2l_reader::{Checkpoint, Unproven, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-type Answer = Pin<Box<dyn Future<Output = Result<Value, Failure>>>>;
+type Answer = Pin<Box<dyn Future<Output = Result<VerifiedAnswer, QueryError<Failure>>>>>;
 
 /// A question that is being answered.
 struct Reading {
@@ -28,7 +28,7 @@ pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
     recorded_by: Option<String>,
     viewer: String,
-    shelf: Arc<MemoryCache>,
+    cache: Arc<MemoryCache>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
 }
@@ -68,15 +68,22 @@ impl Readings {
         let source = PageSource::default();
         let question = serde_json::from_str::<Question>(question)
             .map_err(|error| Failure::NoAnswer(format!("this is not a question: {error}")));
-        let session = self.trusted.as_ref().map(|trusted| Session {
-            verifier: trusted.of(source.clone()),
-            shelf: Arc::clone(&self.shelf),
-            recorded_by: self.recorded_by.clone(),
-            viewer: self.viewer.clone(),
-        });
+        let verifier = self.trusted.as_ref().map(|trusted| trusted.of(source.clone()));
+        let (cache, recorded_by, viewer) = (
+            Arc::clone(&self.cache),
+            self.recorded_by.clone(),
+            self.viewer.clone(),
+        );
         let answer: Answer = Box::pin(async move {
-            let session = session.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
-            question?.answer(&session).await
+            let verifier =
+                verifier.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
+            let reader = Reader {
+                verifier: &verifier,
+                cache: Some(&*cache),
+                recorded_by: recorded_by.as_deref(),
+                viewer: &viewer,
+            };
+            question?.answer(&reader).await
         });
         self.last += 1;
         self.readings.insert(self.last, Reading { source, answer });
@@ -108,10 +115,14 @@ impl Readings {
                 return json!({ "needs": needs });
             }
             Poll::Ready(Ok(answer)) => json!({ "done": answer }),
-            Poll::Ready(Err(Failure::Unproven(why @ Unproven::TooLarge(_)))) => {
+            Poll::Ready(Err(QueryError::Source(Failure::Unproven(why @ Unproven::TooLarge(_))))) => {
                 json!({ "failed": format!("{why}: choose a shorter period, or start the console with --recorded-by ACTOR") })
             }
-            Poll::Ready(Err(why @ (Failure::Unproven(_) | Failure::FalseStatement(_)))) => {
+            Poll::Ready(Err(
+                why @ (QueryError::Source(Failure::Unproven(_))
+                | QueryError::Invalid(_)
+                | QueryError::Mismatch { .. }),
+            )) => {
                 json!({ "failed": why.to_string(), "unproven": true })
             }
             Poll::Ready(Err(why)) => json!({ "failed": why.to_string() }),

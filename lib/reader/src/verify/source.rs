@@ -25,6 +25,15 @@ pub trait Source: Sync {
         missing(format!("a receipt of {id}"))
     }
 
+    /// Looks up the transaction whose id begins with these hexadecimal digits. The id comes without a proof,
+    /// so verify its receipt.
+    fn transaction_id(
+        &self,
+        _digits: &str,
+    ) -> impl Future<Output = Result<Option<Digest>, Self::Error>> + Send {
+        std::future::ready(Ok(None))
+    }
+
     /// Fetches up to `limit` entries of a contract's log, starting at position `from`.
     fn log_page(
         &self,
