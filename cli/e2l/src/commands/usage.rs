@@ -15,10 +15,9 @@ use crate::unix_now_nano;
 use crate::values::collector_name::collector_name;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::is_always_recorded;
-use e2l_reader::{MemoryUse, actor_of};
+use e2l_reader::actor_of;
 use e2l_usage::{
     EVENTS_CONTRACT, Filter, Gathered, Interval, Key, Question, Recorder, label_days, line_object,
-    run_fields, run_object,
 };
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +25,6 @@ use std::time::Duration;
 
 pub use period::{PeriodArgs, month};
 
-/// Bytes of memory that one field of a JSON object takes, not counting the text of its key and value.
-const JSON_FIELD: usize = 128;
 /// At most this many messages of one kind are printed about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 3;
 
@@ -214,35 +211,18 @@ pub async fn objects(
     session.current_config().await?;
     let reader = Reader::new(session, EVENTS_CONTRACT, true);
     let of = resolved(&reader, of, recorded_by).await?;
-    let question = Question {
-        period,
-        of: of.as_ref(),
+    let verifier = reader.verifier()?;
+    let query = e2l_query::Reader {
+        verifier: &verifier,
+        cache: reader.shelf(),
         recorded_by,
-        sum_by: (!runs).then_some(by),
+        viewer: session.actor(),
     };
-    let gathered = gather(&reader, question).await?;
-    if !runs {
-        return Ok(gathered.usage(by).lines().iter().map(line_object).collect());
+    if runs {
+        return Ok(query.run_rows(period, of.as_ref()).await?);
     }
-    let (mut found, fields, memory) = (
-        Vec::new(),
-        run_fields().len(),
-        MemoryUse::within(session.read_limit()),
-    );
-    for container in &gathered.containers {
-        let watch = gathered.watch(container);
-        let runs = gathered.life(container).runs.into_iter();
-        for run in runs.filter(|run| run.is_within(period)) {
-            let object = run_object(container, watch, &run);
-            // Count each object against the read limit: it repeats all labels of its container, and all
-            // objects stay in memory.
-            let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
-            let size = 2 * object.to_string().len() + JSON_FIELD * (fields + labels);
-            memory.charge(size as u64)?;
-            found.push(object);
-        }
-    }
-    Ok(found)
+    let lines = query.usage_lines(period, by, of.as_ref()).await?;
+    Ok(lines.iter().map(line_object).collect())
 }
 
 fn nothing((filter, by): (&Filter, &str), gathered: &Gathered, is_word: bool) -> CliError {

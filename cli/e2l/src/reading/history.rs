@@ -108,7 +108,8 @@ impl<'a> Reader<'a> {
         Gatherer::new(verifier, &self.chaincode, self.shelf(), progress)
     }
 
-    fn shelf(&self) -> Option<&dyn VerifiedCache> {
+    /// Returns the cache of verified data, if this reader uses one.
+    pub fn shelf(&self) -> Option<&dyn VerifiedCache> {
         self.shelf.as_ref().map(|shelf| shelf as &dyn VerifiedCache)
     }
 
