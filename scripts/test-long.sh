@@ -74,7 +74,7 @@ rounds 1 "${E2L_FUZZ_ROUNDS:-10}" fuzzed_admission E2L_FUZZ_CASES 100000 compone
 rounds "${E2L_JOBS:-4}" "${E2L_FAULT_ROUNDS:-20}" collector_faults E2L_ROUNDS 50 faults E2L_FAULT_ROUNDS
 E2L_HOSTILE_CALLS=1000 cargo test --workspace --locked --test execution hostile_calls_end_alike
 # Statements that say something false, signed by their issuer.
-E2L_CHANGES=100000 cargo test --workspace --locked --test billing
+E2L_CHANGES=100000 cargo test --workspace --locked --test query
 # The FinOps Foundation's validator needs Python 3.12 or later: E2L_NEW_PYTHON names one. It does not run with newer versions of pyarrow.
 focus=$(realpath -m "${CARGO_TARGET_DIR:-target}/focus")
 if "${E2L_NEW_PYTHON:-python3}" -m venv "$focus" && "$focus/bin/pip" install --quiet focus-validator==2.2.1 'pyarrow<22'; then

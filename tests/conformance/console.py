@@ -5,9 +5,11 @@ console.py ADDRESS DIRECTORY demo DEMO_DIR       from the demo's overview to its
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
 console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
 console.py ADDRESS DIRECTORY large-tariff        the list of bills links to a padded tariff
+console.py ADDRESS DIRECTORY verdicts JSON       statements in the console, and files on verify.html, have these verdicts
 console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
 """
 import base64
+import json
 import re
 import subprocess
 import sys
@@ -311,7 +313,7 @@ def download_and_print(page):
 
 
 def verify_offline(page, bill, total, demo):
-    """Leaves changed-page.html and changed-data.html beside the bill."""
+    """Leaves changed-page.html and changed-data.html beside the screenshots."""
     page.browser.get(bill.as_uri())
     for width, height in [(8.27, 11.69), (8.5, 11)]:
         pdf = page.browser.execute_cdp_cmd("Page.printToPDF", {"paperWidth": width, "paperHeight": height})
@@ -323,9 +325,9 @@ def verify_offline(page, bill, total, demo):
     page.browser.get((demo / "verify.html").as_uri())
     page.find("#genesis input")[0].send_keys(str(demo / "genesis.json"))
     for name, before, after, verdict in [
-        ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid\nIts page was changed: it shows “Total, EUR 1.00”"),
-        ("unchanged", "\n", "\r\n", "This bill is valid\n"),
-        ("changed-data", f'"total":"{total}"', '"total":"1.00"', "NOT valid\nIts data were changed"),
+        ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid: do not pay it\nIts page was changed: it shows “Total, EUR 1.00”"),
+        ("unchanged", "\n", "\r\n", "This bill is valid: every charge"),
+        ("changed-data", f'"total":"{total}"', '"total":"1.00"', "NOT valid: do not pay it\nIts data were changed"),
     ]:
         file = page.directory / f"{name}.html"
         file.write_bytes(text.replace(before, after).encode())
@@ -352,7 +354,24 @@ def demo(page, directory):
     page.go(page.address_of("a[href^='/ledger/tx/']").removeprefix(page.root))
     page.says("provider/sample: provider issued statement 1")
     assert not page.complaints(), page.complaints()
-    verify_offline(page, bill, total, Path(directory))
+    assert "The customer disputes this statement" in bill.read_text()
+    verify_offline(page, Path(directory) / "bill.html", total, Path(directory))
+
+
+def verdicts(page, cases):
+    cases = json.loads(cases)
+    for name, verdict, words in cases["statements"]:
+        page.go(f"/bills/{name}")
+        page.says(words)
+        assert page.find(f".verdict.{verdict}"), page.text()
+        page.check(f"verdict-{verdict}")
+    for file, verdict, words in cases["files"]:
+        page.browser.get(Path(cases["page"]).as_uri())
+        page.find("#genesis input")[0].send_keys(cases["genesis"])
+        page.find("#bill input")[0].send_keys(file)
+        page.says(words)
+        assert page.find(f"#result.{verdict}"), page.text()
+        page.shoot(f"verify-{verdict}")
 
 
 def times(page):
@@ -372,6 +391,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "demo": demo, "lies": lies, "overview": overview, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "demo": demo, "lies": lies, "overview": overview, "large-tariff": large_tariff, "verdicts": verdicts, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -54,6 +54,7 @@ function tariff(one, viewer) {
     ], one.statements, "No statement was issued yet."),
     one.agreed && !one.statements.length && one.issuer === viewer && command(`e2l statement issue ${one.tariff} --out bill.html`),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
+    one.changes.length > 0 && [h("h3", {}, `What version ${one.open} changes`), h("ul", {}, one.changes.map((text) => h("li", {}, quote(text))))],
     one.open && one.customer === viewer && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
     one.until && note(`It bills nothing from ${stamp(one.until)} ${zone()} on.`),
     one.excluded.map(excluded),
@@ -126,12 +127,18 @@ function buttons(id) {
     h("a", { class: "button", href, download: `bill-${id.replaceAll("/", "-")}.html` }, "Download with proof"));
 }
 
+const verdict = ({ verdict, headline, reasons, advice }) => h("div", { class: `verdict ${verdict}`, role: "status" },
+  h("b", {}, `This statement is ${headline}`),
+  reasons.length > 0 && h("ul", {}, reasons.map(({ text }) => h("li", {}, quote(text)))),
+  advice && note(`For the customer: ${advice}.`));
+
 function statement(id, answer) {
   const { statement: one, services, notes, said } = answer;
   const party = (actor, legal) => (legal ? [name(legal.name), ` (${actor})`] : actor);
   const sum = services.reduce((sum, [, amount]) => sum + Number(amount), 0);
   return [
     h("div", { class: "bar" }, numbers([[`${one.total} ${one.currency}`, "total"], [state(answer.state), "state"]]), buttons(id)),
+    verdict(answer.verdict),
     facts([["From", party(one.issuer, one.invoice?.seller)], ["To", party(one.customer, one.invoice?.buyer)], ["Period", quote(answer.period)]]),
     amounts(answer),
     notes.map(({ is_warning, text }) => (is_warning ? h("p", { class: "warn" }, quote(text)) : note(quote(text)))),

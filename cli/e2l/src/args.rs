@@ -36,10 +36,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
 
 const AFTER_HELP: &str = "\
 Exit codes:
-  0  done
+  0  done; of a bill or statement: it may be paid
   1  refused, not found, or the answer is no
   2  wrong usage or configuration, or nobody could be reached
-  3  not proven: the answer lacks what is needed to decide
+  3  not proven or undecided: a proof or a decision is missing
 
 Flags override E2L_* environment variables, which override the profile.
 Data goes to standard output, messages go to standard error.
@@ -96,6 +96,8 @@ pub enum Command {
     /// Write events, runs or usage as Parquet, CSV or JSON lines
     Export(ExportArgs),
     /// Check a bill, a proof or an export offline
+    ///
+    /// Exit code 0 means that a bill may be paid, 1 that it is not valid, and 3 that a person must decide.
     Verify(VerifyArgs),
     /// Agree on what containers cost
     #[command(subcommand)]

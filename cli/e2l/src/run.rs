@@ -196,7 +196,7 @@ fn with_session(
         run(&session).await?;
         if let Some(peer) = session.passed_over() {
             session.note(&format!(
-                "{}'s peer at {} does not answer, or lags: another actor's peer answered",
+                "{}'s peer at {} does not answer, lags or has halted: another actor's peer answered",
                 peer.actor, peer.address
             ));
         }

@@ -121,6 +121,11 @@ impl Session {
         self.allowed.contains(&refusal)
     }
 
+    /// Returns the values of `--allow`.
+    pub fn allowed(&self) -> &[Override] {
+        &self.allowed
+    }
+
     /// Returns a copy of the session that uses another client.
     pub fn with_client(&self, client: LedgerClient) -> Self {
         Self {

@@ -8,7 +8,7 @@
 #[path = "../tests/common/mod.rs"]
 mod common;
 
-use common::hosting::{HOUR, Hosting, biller, month, price_list};
+use common::hosting::{HOUR, Hosting, month, price_list, reader, tariff_name};
 use e2l_billing::{Draft, StatementFile, Until};
 use e2l_reader::RecordingSource;
 use e2l_usage::{EVENTS_CONTRACT, Filter, Gatherer, Interval, Key, Question};
@@ -34,13 +34,11 @@ fn after(months: usize) -> Hosting {
 /// Seconds for the last month's statement, bytes of its file, and seconds for that month's usage of the project.
 fn measure(hosting: &Hosting, months: usize) -> [f64; 3] {
     let (began, verifier) = (Instant::now(), hosting.verifier(RecordingSource::new(hosting)));
-    let draft = Draft {
-        until: Until::Moment(month(months)),
-        height: hosting.height(),
-        extras: Vec::new(),
-    };
-    let record = block_on(biller(&verifier).record()).unwrap();
-    let statement = block_on(biller(&verifier).draft(&record, &draft)).unwrap();
+    let record = block_on(reader(&verifier).fetcher(&tariff_name()).record()).unwrap();
+    let draft = Draft::new(&record, Until::Moment(month(months)), Vec::new());
+    let statement = block_on(reader(&verifier).draft(record, &draft))
+        .unwrap()
+        .statement;
     let file = StatementFile::new(statement, &verifier.source().answers(verifier.anchor()), &[]).unwrap();
     let (bytes, seconds) = (
         serde_json::to_vec(&file).unwrap().len(),

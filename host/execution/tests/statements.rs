@@ -3,8 +3,9 @@
 use crate::common::deep;
 use crate::common::hosting::{HOUR, Host, Hosting, life, month, of_run, price_list};
 use e2l_billing::contract::{Bills, Exclusion, Tariff, TariffAction};
-use e2l_billing::{BillingError, Statement};
+use e2l_billing::{Pricing, Statement};
 use e2l_event::{Event, Observation};
+use e2l_query::{Outcome, ReasonKind};
 use e2l_usage::DAY;
 
 /// 1.00 for each hour, and nothing else.
@@ -125,9 +126,7 @@ fn a_period_is_corrected_until_it_closes_and_afterwards_only_by_an_exclusion() {
             (&second.total[..], hosting.record().corrected_by(1)),
             ("2.00", Some(2))
         );
-        let runs = hosting
-            .ask(async |biller, record| biller.runs_of(record, &second).await)
-            .unwrap();
+        let runs = Pricing::of(&hosting.check(2).evidence).runs();
         assert_eq!(
             Vec::from_iter(runs[1].iter().map(|run| (&run.name[..], run.quantity()))),
             [("in-time", "2".to_owned())]
@@ -230,9 +229,7 @@ fn a_witness_contradicts_what_it_has_recorded_otherwise_or_not_at_all() {
             ("8.00", &[("invented", "14400"), ("longer", "7200")][..])
         );
         assert_eq!(before_the_witness.contradictions, []);
-        let now =
-            hosting.ask(async |biller, record| biller.contradictions_now(record, &before_the_witness).await);
-        assert_eq!(now.unwrap(), statement.contradictions);
+        assert_eq!(hosting.check(1).verdict.contradictions, statement.contradictions);
     });
 }
 
@@ -248,9 +245,8 @@ fn every_reader_notices_a_height_that_leaves_out_a_credit() {
         hosting
             .say("provider", TariffAction::Issue(stale.issued().unwrap()))
             .unwrap();
-        assert!(
-            matches!(hosting.again(1), Err(BillingError::Invalid(why)) if why.contains("24.00 EUR instead of 1.00"))
-        );
+        let verdict = hosting.check(1).verdict;
+        assert!(verdict.is_false() && verdict.reasons[0].text.contains("24.00 EUR instead of 1.00"));
     });
 }
 
@@ -308,5 +304,72 @@ fn either_side_ends_a_tariff_from_a_future_day() {
             ("2.50", "312")
         );
         assert_eq!(amounts(&hosting.issue(month(2))), ["0.00", "0.00"]);
+    });
+}
+
+/// The kinds of the reasons that decide a statement's verdict.
+fn objections(hosting: &Hosting, number: u32) -> Vec<ReasonKind> {
+    hosting
+        .check(number)
+        .verdict
+        .objections()
+        .map(|reason| reason.code)
+        .collect()
+}
+
+#[test]
+fn verdict_blames_a_late_end_only_on_the_statement_that_has_billed_the_run() {
+    deep(|| {
+        let mut hosting = Hosting::with(by_the_hour());
+        hosting.wait_until(month(0));
+        hosting.start("web");
+        assert_eq!(hosting.issue(month(0) + DAY).total, "24.00");
+        hosting.submit(Host::First, &[of_run("web", "die", (month(0), month(0) + HOUR))]);
+        assert_eq!(objections(&hosting, 1), [ReasonKind::TooHigh]);
+        assert_eq!(hosting.check(1).verdict.revised_total.unwrap(), "1.00");
+
+        assert_eq!(hosting.issue(month(0) + 2 * DAY).total, "-23.00");
+        assert_eq!(objections(&hosting, 1), [ReasonKind::Corrected]);
+        assert_eq!(objections(&hosting, 2), []);
+    });
+}
+
+#[test]
+fn verdict_stays_valid_after_a_correction_upwards() {
+    deep(|| {
+        let mut hosting = Hosting::with(by_the_hour());
+        hosting.issue(month(0) + DAY);
+        hosting.submit(Host::First, &life("late", month(0), month(0) + HOUR));
+        assert_eq!(hosting.issue(month(0) + 2 * DAY).total, "1.00");
+        let verdict = hosting.check(1).verdict;
+        assert_eq!(
+            (verdict.outcome(), verdict.reasons[0].code),
+            (Outcome::Valid, ReasonKind::Corrected)
+        );
+    });
+}
+
+#[test]
+fn verdict_names_a_correction_that_no_witness_saw() {
+    deep(|| {
+        let mut hosting = Hosting::with(Tariff {
+            witnesses: vec!["user".to_owned()],
+            ..by_the_hour()
+        });
+        let from = month(0);
+        hosting.issue(from + DAY);
+        hosting.submit(
+            Host::First,
+            &[
+                life("seen", from, from + HOUR),
+                life("invented", from, from + 2 * HOUR),
+            ]
+            .concat(),
+        );
+        hosting.submit(Host::Witness, &life("seen", from, from + HOUR));
+        assert_eq!(hosting.issue(from + 2 * DAY).total, "3.00");
+        let unwitnessed = hosting.check(2).verdict.unwitnessed;
+        let found = Vec::from_iter(unwitnessed.iter().map(|one| (&one.name[..], &one.seconds[..])));
+        assert_eq!(found, [("invented", "7200")]);
     });
 }

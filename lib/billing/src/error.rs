@@ -6,7 +6,7 @@ pub enum BillingError<E> {
     /// The ledger cannot be read, or a peer's answer is not proven.
     #[error(transparent)]
     Source(E),
-    /// The tariff does not exist, is not agreed, or cannot be computed by this release.
+    /// The tariff does not exist, is not agreed, or names no actor.
     #[error("{what}")]
     Tariff {
         /// The problem.
@@ -25,9 +25,9 @@ pub enum BillingError<E> {
         /// What the user can do about it.
         next: &'static str,
     },
-    /// The issuer has chosen rules or a height that make the statement invalid.
+    /// The ledger has a message, a tariff or a version of the rules that only a later release can read.
     #[error("{0}")]
-    Invalid(String),
+    Unsupported(String),
 }
 
 impl<E> BillingError<E> {

@@ -5,37 +5,44 @@
 //! the issuer.
 //!
 //! ```text
-//! tariff's messages ─► Record ─► Terms ─┬─► Biller ─► Statement ─► StatementFile ─► bill (HTML)
-//! containers' events ─► e2l-usage ──────┘                          with its proofs
+//!            fetch, asynchronous                       price, pure
+//! Fetcher ─► Record ─► Evidence ────────► Pricing ─► Statement ─► StatementFile ─► bill (HTML)
+//!            messages  containers' events                         with its proofs
 //! ```
 //!
 //! [`Coverage`] finds which of an issuer's tariffs bill a container, and [`reconcile()`] compares another
 //! system's bill with a statement. Money is counted in [`Exact`] fractions, and each line is rounded once.
+//! Whether a statement is valid is decided in `e2l-query`.
 //!
-//! Each module uses only those before it: `statement`, `tariff`, `pricing`, `biller`, `reconcile`, `file`.
+//! Each module uses only those before it: `statement`, `tariff`, `pricing`, `fetch`, `reconcile`, `file`.
 //!
-//! This verifies a bill without a peer:
+//! This recomputes the statement of a bill from the bill's own proofs:
 //!
 //! ```
-//! use e2l_billing::StatementFile;
+//! use e2l_billing::{Fetcher, Pricing, StatementFile};
 //! use e2l_ledger::proof::Anchor;
+//! use e2l_reader::Verifier;
+//! use futures::executor::block_on;
 //! use std::sync::Arc;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! # let data = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases/0.1.0/bill");
 //! let genesis = std::fs::read_to_string(format!("{data}/genesis.json"))?;
 //! let anchor = Arc::new(Anchor::new(&serde_json::from_str(&genesis)?)?);
-//!
 //! let html = std::fs::read_to_string(format!("{data}/bill.html"))?;
-//! let file = StatementFile::from_html(&html).ok_or("not a bill")??;
-//! let verified = futures::executor::block_on(file.verify_html(&html, anchor))?;
-//! assert!(verified.issued.is_some() && !verified.rests_on_issuer());
+//! let file = StatementFile::parse(&html)?.ok_or("not a bill")?;
+//!
+//! let verifier = Verifier::new(file.answers().ok_or("no proofs")?, anchor);
+//! let fetcher = Fetcher::new(&verifier, "provider/shop".parse()?, None);
+//! let record = block_on(fetcher.record())?;
+//! let evidence = block_on(fetcher.issued(&record, 1))?;
+//! assert_eq!(Pricing::of(&evidence).statement(), file.statement);
 //! # Ok(())
 //! # }
 //! ```
 
-mod biller;
 mod error;
+mod fetch;
 mod file;
 mod money;
 mod pricing;
@@ -43,20 +50,28 @@ mod reconcile;
 mod statement;
 mod tariff;
 
-pub use biller::{Affected, Biller, ContainerCost, Cost, Draft, Findings, Preview, Until};
 pub use error::BillingError;
-pub use file::{InvalidStatement, StatementFile, Verified, confirm};
+pub use fetch::{Draft, Fetcher, Until};
+pub use file::{StatementFile, UnreadableFile, difference as page_difference};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
+pub use pricing::cost::{ContainerCost, Cost};
 pub use pricing::coverage::Coverage;
+pub use pricing::evidence::{Evidence, Recordings};
+pub use pricing::findings::Findings;
 pub use pricing::lines::{RunPart, sort_by_container};
+pub use pricing::preview::{Affected, Preview};
+pub use pricing::statement::Pricing;
+pub use pricing::swarm_claims::SwarmClaims;
+pub use pricing::witnesses::{Unwitnessed, Witnesses};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, DifferenceKind, Precision, reconcile};
 pub use statement::focus;
 pub use statement::text::{Note, Row, deed_in_words, unit_name};
 pub use statement::{
-    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, Reporting, ServiceAmount, Statement,
-    TaxAmount, TierPart,
+    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, RULES, Reporting, ServiceAmount,
+    Statement, TaxAmount, TierPart,
 };
-pub use tariff::record::{Record, State, TariffMessage, TariffName, statement_of};
+pub use tariff::changes::{Change, changes};
+pub use tariff::record::{Record, State, TariffMessage, TariffName, accepted_periods, statement_of};
 pub use tariff::terms::Terms;
 
 /// The billing contract's messages, rules and log names.

@@ -2,10 +2,10 @@
 
 use crate::kept;
 use e2l_billing::{
-    Bill, BilledRow, Biller, Comparison, DifferenceKind, Exact, Precision, RunPart, Statement, TaxAmount,
-    TierPart, exact, parse_exact, reconcile, shortened,
+    Bill, BilledRow, Comparison, DifferenceKind, Exact, Fetcher, Precision, Pricing, RunPart, Statement,
+    TaxAmount, TierPart, exact, parse_exact, reconcile, shortened,
 };
-use e2l_usage::{EVENTS_CONTRACT, Interval};
+use e2l_usage::Interval;
 use futures::executor::block_on;
 
 /// Changes a bill's rows.
@@ -29,9 +29,9 @@ impl Issued {
     fn new() -> Self {
         let file = kept::file();
         let verifier = kept::verifier(&file);
-        let biller = Biller::new(&verifier, EVENTS_CONTRACT, kept::tariff(&file));
-        let record = block_on(biller.record()).unwrap();
-        let parts = block_on(biller.runs_of(&record, &file.statement)).unwrap();
+        let fetcher = Fetcher::new(&verifier, kept::tariff(&file), None);
+        let record = block_on(fetcher.record()).unwrap();
+        let parts = Pricing::of(&block_on(fetcher.issued(&record, 1)).unwrap()).runs();
         Self(
             Statement {
                 extras: Vec::new(),

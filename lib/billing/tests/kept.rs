@@ -14,12 +14,8 @@ fn read(name: &str) -> String {
     .unwrap()
 }
 
-pub fn html() -> String {
-    read("bill.html")
-}
-
 pub fn file() -> StatementFile {
-    StatementFile::from_html(&html()).unwrap().unwrap()
+    StatementFile::parse(&read("bill.html")).unwrap().unwrap()
 }
 
 pub fn anchor() -> Anchor {

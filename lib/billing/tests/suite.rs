@@ -6,8 +6,6 @@
     clippy::panic
 )]
 
-mod changed_bills;
-mod changed_statements;
 mod exchange;
 mod foreign_bills;
 mod kept;

@@ -11,7 +11,7 @@ use e2l_reader::proof_file::ProofFile;
 use e2l_reader::strict_json;
 use e2l_reader::{actor_of, actors_of};
 use e2l_text::quoted;
-use e2l_usage::{RULES, time_of};
+use e2l_usage::time_of;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -21,6 +21,10 @@ use std::path::Path;
 pub const MANIFEST: &str = "_manifest.json";
 /// Version of the manifest's format.
 const VERSION: u32 = 1;
+/// Version of the rules by which new rows are computed. It is independent of the billing rules. Each file is
+/// verified by the version that it names, so every released version stays. Raise it whenever the same ledger
+/// would yield different rows.
+pub const RULES: u32 = 1;
 
 /// The value of the field `kind`, which distinguishes a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +81,7 @@ pub struct DayFile {
     /// Whether the next update may reuse the file. Later events can change an earlier day's runs and usage,
     /// so files of those tables are reused only when an interrupted update continues.
     pub settled: bool,
-    /// The version of the rules by which the rows were computed: [`RULES`].
+    /// The version of the rules by which the rows were computed.
     pub rules: u32,
     /// The height from which the newest known configuration applied when the day's proofs were fetched.
     pub configuration_from: u64,
@@ -203,7 +207,7 @@ impl Manifest {
         }
         let manifest: Self = strict_json::convert(&given).map_err(malformed)?;
         let mut rules = manifest.files.iter().map(|file| file.rules);
-        if let Some(rules) = rules.find(|rules| *rules != RULES) {
+        if let Some(rules) = rules.find(|rules| !(1..=RULES).contains(rules)) {
             return Err(unknown(format!("rows by version {rules} of the rules")));
         }
         Ok(manifest)

@@ -3,7 +3,7 @@
 use crate::columns::Table;
 use crate::digest::file_digest;
 use crate::error::{ExportError, Result};
-use crate::manifest::{DayFile, MANIFEST, Manifest};
+use crate::manifest::{DayFile, MANIFEST, Manifest, RULES};
 use crate::proofs::{self, ExportSource, HEAD, ROWS, check_age, events_on};
 use crate::rows;
 use crate::staged::Staged;
@@ -12,7 +12,7 @@ use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
 use e2l_reader::proof_file::ProofFile;
 use e2l_reader::{Checkpoint, VerifiedCache};
-use e2l_usage::{DAY, Gatherer, RULES};
+use e2l_usage::{DAY, Gatherer};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};

@@ -167,14 +167,17 @@ impl<S: Source> Reader<'_, S> {
             };
             let period = Interval::new(start(Day::of(period.from)), start(Day::of(period.to)));
             let bounds = Vec::from_iter(bars.iter().copied().chain([Day::of(chart.to)]).map(start));
-            if terms.until
-                <= bounds
-                    .first()
-                    .map_or(period.from, |first| period.from.min(*first))
-            {
+            let since = bounds
+                .first()
+                .map_or(period.from, |first| period.from.min(*first));
+            if terms.until <= since {
                 continue;
             }
-            let cost = self.biller(&record.name).cost(&record, period, &bounds).await?;
+            let cost = self
+                .fetcher(&record.name)
+                .containers(&record, since)
+                .await?
+                .cost(period, &bounds);
             let steps = cost
                 .steps
                 .iter()
@@ -210,7 +213,11 @@ impl<S: Source> Reader<'_, S> {
     pub async fn container_cost(&self, id: &str) -> QueryResult<Costs<ContainerCost>, S> {
         let mut shown = Vec::new();
         for (record, terms) in self.own_tariffs().await?.agreed {
-            let lines = self.biller(&record.name).cost_of_container(&record, id).await?;
+            let lines = self
+                .fetcher(&record.name)
+                .container(&record, id)
+                .await?
+                .cost_of_container(id);
             if lines.is_empty() {
                 continue;
             }

@@ -28,20 +28,9 @@ pub enum QueryError<E> {
         /// What the user can do about it.
         next: String,
     },
-    /// The issuer has chosen rules or a height that make the statement invalid.
-    #[error("Do not pay it: {0}.")]
-    Invalid(String),
-    /// The proven ledger yields a different statement than the issuer has signed.
-    #[error(
-        "Do not pay it. Its issuer has signed other amounts, or has not waited for the collectors. The \
-         events and the tariff come to {total} {currency}."
-    )]
-    Mismatch {
-        /// The recomputed total.
-        total: String,
-        /// Its currency.
-        currency: String,
-    },
+    /// The ledger has something that only a later release can read.
+    #[error("{0}")]
+    Unsupported(String),
 }
 
 impl<E> QueryError<E> {
@@ -56,9 +45,7 @@ impl<E> QueryError<E> {
             Self::Source(_) => None,
             Self::Request { next, .. } => Some(next),
             Self::Tariff { next, .. } => Some(next),
-            Self::Invalid(_) | Self::Mismatch { .. } => {
-                Some("ask its issuer to cancel it and to issue it again")
-            }
+            Self::Unsupported(_) => Some("upgrade event2ledger: use a later release"),
         }
     }
 }
@@ -69,7 +56,7 @@ impl<E> From<BillingError<E>> for QueryError<E> {
             BillingError::Source(error) => Self::Source(error),
             BillingError::Request { what, next } => Self::Request { what, next },
             BillingError::Tariff { what, next } => Self::Tariff { what, next },
-            BillingError::Invalid(why) => Self::Invalid(why),
+            BillingError::Unsupported(why) => Self::Unsupported(why),
             BillingError::Label(label) => Self::Tariff {
                 // `E` need not implement `Display`, and the text does not depend on it.
                 what: BillingError::<std::convert::Infallible>::Label(label).to_string(),

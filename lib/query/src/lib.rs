@@ -9,6 +9,9 @@
 //! [`answer`](Question::answer) calls the method, and adds the block that the answer was [`Verified`]
 //! against. The console's page reads the answers as JSON, so their field names are an interface.
 //!
+//! Whether a statement may be paid is decided here and nowhere else: [`Reader::check`] reads from peers,
+//! [`verify_bill`] from a file's proofs, and both end in the same [`Verdict`].
+//!
 //! Nothing here uses a clock, a disk or a network, so the same code runs in `e2l` and in a browser. A
 //! [`Time`] or [`Span`] counts nanoseconds, and is milliseconds in JSON. Amounts are decimal text. Texts in
 //! answers and errors may quote the ledger, so escape them for the output.
@@ -25,6 +28,9 @@
 //! }
 //! ```
 
+mod accept;
+mod bill;
+mod check;
 mod cost;
 mod error;
 mod find;
@@ -38,7 +44,11 @@ mod statement;
 mod tariffs;
 mod tasks;
 mod usage;
+mod verdict;
 
+pub use accept::Acceptance;
+pub use bill::{InvalidBill, VerifiedBill, verify_bill};
+pub use check::CheckedStatement;
 pub use cost::{ContainerCost, CostRow, Costs, Days, Group, Heading, LastStatement, PeriodCost};
 pub use error::{QueryError, QueryResult};
 pub use find::{Found, Hit};
@@ -56,3 +66,4 @@ pub use tasks::Task;
 pub use usage::{
     Began, ContainerRuns, Gap, Gaps, RunEnd, RunSummary, Running, RunningContainer, Runs, Usage, UsageLine,
 };
+pub use verdict::{Outcome, Reason, ReasonKind, Verdict};

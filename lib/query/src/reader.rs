@@ -1,7 +1,7 @@
 //! Everything that is needed to answer a question.
 
 use crate::error::QueryResult;
-use e2l_billing::{Biller, CHAINCODE, TariffName};
+use e2l_billing::{CHAINCODE, Fetcher, TariffName};
 use e2l_ledger::StateKey;
 use e2l_reader::{Source, VerifiedCache, Verifier};
 use e2l_usage::{EVENTS_CONTRACT, Gatherer};
@@ -32,12 +32,9 @@ impl<'a, S: Source> Reader<'a, S> {
         Gatherer::new(self.verifier, EVENTS_CONTRACT, self.cache, &|_, _, _| {})
     }
 
-    pub(crate) fn biller(&self, name: &TariffName) -> Biller<'a, S> {
-        let biller = Biller::new(self.verifier, EVENTS_CONTRACT, name.clone());
-        match self.cache {
-            Some(cache) => biller.with_shelf(cache),
-            None => biller,
-        }
+    /// Returns the fetcher of one tariff's messages and containers.
+    pub fn fetcher(&self, name: &TariffName) -> Fetcher<'a, S> {
+        Fetcher::new(self.verifier, name.clone(), self.cache)
     }
 
     /// Whether the billing contract is deployed.

@@ -1,20 +1,26 @@
 //! Recomputes a statement from the ledger.
 
-use crate::error::{QueryError, QueryResult};
+use crate::check::CheckedStatement;
+use crate::error::QueryResult;
 use crate::json::{self, Time};
 use crate::reader::Reader;
 use crate::tariffs::Message;
+use crate::verdict::Verdict;
 use e2l_billing::contract::{Basis, TariffAction};
-use e2l_billing::{Note, Record, Row, RunPart, State, Statement, TariffName, shortened, sort_by_container};
+use e2l_billing::{
+    Note, Pricing, Record, Row, RunPart, State, Statement, TariffName, shortened, sort_by_container,
+};
 use e2l_reader::Source;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// A statement that the ledger yields just as its issuer has signed it.
+/// A statement as the ledger yields it, ready to be shown.
 #[derive(Debug, Clone, Serialize)]
 pub struct RecomputedStatement {
     /// The statement.
     pub statement: Statement,
+    /// Whether it may be paid.
+    pub verdict: Verdict,
     /// Whether it is accepted, disputed or cancelled.
     #[serde(serialize_with = "json::optional_text")]
     pub state: Option<State>,
@@ -60,23 +66,20 @@ pub struct BilledRun {
 }
 
 impl<S: Source> Reader<'_, S> {
-    /// Recomputes a statement from the ledger, and returns it with the runs behind each line.
+    /// Recomputes a statement from the ledger, and returns it with its verdict and the runs behind each line.
     ///
     /// # Errors
-    /// [`QueryError::Invalid`] or [`QueryError::Mismatch`] if it must not be paid. Others if it does not
-    /// exist.
+    /// There is no such statement, or this release cannot compute it.
     pub async fn statement(&self, name: &TariffName, number: u32) -> QueryResult<RecomputedStatement, S> {
-        let biller = self.biller(name);
-        let record = biller.record().await?;
-        let statement = biller.again(&record, number).await?;
-        let issued = record.issued(number).map(|(issued, _)| issued.clone());
-        if issued != statement.issued() || record.unawaited_collector(&statement).is_some() {
-            return Err(QueryError::Mismatch {
-                total: statement.total,
-                currency: statement.currency,
-            });
-        }
-        let mut runs = biller.runs_of(&record, &statement).await?;
+        let mut checked = self.check(name, number).await?;
+        self.check_other_tariffs(&mut checked).await?;
+        let CheckedStatement {
+            record,
+            evidence,
+            statement,
+            verdict,
+        } = checked;
+        let mut runs = Pricing::of(&evidence).runs();
         runs.iter_mut().for_each(|parts| sort_by_container(parts));
         let services = statement.services.iter();
         Ok(RecomputedStatement {
@@ -91,6 +94,7 @@ impl<S: Source> Reader<'_, S> {
             said: record.messages_about(number).map(Message::from).collect(),
             runs: Vec::from_iter(runs.iter().map(|parts| parts.iter().map(billed_run).collect())),
             statement,
+            verdict,
         })
     }
 }

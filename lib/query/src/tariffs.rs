@@ -55,6 +55,8 @@ pub struct Tariff {
     pub agreed: Option<u32>,
     /// The version that awaits the customer's answer.
     pub open: Option<usize>,
+    /// What that version changes, compared with the version before it, in words.
+    pub changes: Vec<String>,
     /// When the tariff ends, if it does.
     pub until: Option<Time>,
     /// All statements, including cancelled ones.
@@ -165,7 +167,7 @@ impl<S: Source> Reader<'_, S> {
     /// # Errors
     /// [`QueryError::Tariff`]: there is no such tariff.
     pub async fn tariff(&self, name: &TariffName) -> QueryResult<Tariff, S> {
-        Ok(tariff(&self.biller(name).record().await?))
+        Ok(tariff(&self.fetcher(name).record().await?))
     }
 
     pub(crate) fn listed(&self, tariffs: Vec<ListedTariff>) -> Tariffs {
@@ -182,8 +184,8 @@ impl<S: Source> Reader<'_, S> {
             return Ok(own);
         }
         for name in self.names_of(self.viewer).await? {
-            let biller = self.biller(&name);
-            if let Some(summary) = biller
+            let fetcher = self.fetcher(&name);
+            if let Some(summary) = fetcher
                 .summary()
                 .await?
                 .filter(|summary| summary.agreed_version().is_none())
@@ -191,12 +193,8 @@ impl<S: Source> Reader<'_, S> {
                 own.proposed.push((name, summary));
                 continue;
             }
-            let record = biller.record().await?;
-            let agreed = record.agreed(u32::MAX).map_err(|what| QueryError::Tariff {
-                what,
-                next: "use a later release".to_owned(),
-            });
-            let newest = agreed?.pop();
+            let record = fetcher.record().await?;
+            let newest = record.agreed(u32::MAX).map_err(QueryError::Unsupported)?.pop();
             own.agreed.extend(newest.map(|terms| (record, terms)));
         }
         Ok(own)
@@ -215,7 +213,7 @@ impl<S: Source> Reader<'_, S> {
     }
 
     /// Returns the names of the tariffs that an actor issues or pays.
-    async fn names_of(&self, actor: &str) -> QueryResult<BTreeSet<TariffName>, S> {
+    pub(crate) async fn names_of(&self, actor: &str) -> QueryResult<BTreeSet<TariffName>, S> {
         let read = self
             .verifier
             .cached_log(CHAINCODE, &logs::tariffs(actor), None)
@@ -238,15 +236,15 @@ impl<S: Source> Reader<'_, S> {
         if !has_customer {
             return Ok(Some(entry(None, Unread::SelfBilled {})));
         }
-        let biller = self.biller(name);
-        let Some(summary) = biller.summary().await? else {
+        let fetcher = self.fetcher(name);
+        let Some(summary) = fetcher.summary().await? else {
             return Ok(None);
         };
         let most = summary
             .agreed_version()
             .map_or(LISTED_BYTES_UNAGREED, |_| LISTED_BYTES);
         for actor in [&name.issuer, &summary.customer] {
-            let bytes = biller.message_bytes_of(actor).await?;
+            let bytes = fetcher.message_bytes_of(actor).await?;
             if bytes > most {
                 let unread = Unread::TooLarge {
                     actor: actor.clone(),
@@ -273,6 +271,7 @@ fn tariff(record: &Record) -> Tariff {
         })
     });
     let requested = record.requested_exclusions();
+    let changes = open_version(exchange).and_then(|_| record.newest_changes());
     Tariff {
         tariff: record.name.clone(),
         issuer: record.name.issuer.clone(),
@@ -280,6 +279,7 @@ fn tariff(record: &Record) -> Tariff {
         currency: exchange.currency.clone(),
         agreed: exchange.agreed_version(),
         open: open_version(exchange),
+        changes: Vec::from_iter(changes.iter().flat_map(|(_, all)| all).map(ToString::to_string)),
         until: exchange.until_nano.map(Time),
         statements: statements.collect(),
         excluded: exchange.exclusions.in_force().cloned().collect(),

@@ -56,6 +56,8 @@ pub fn wait_until<T>(what: &str, within: Duration, mut condition: impl FnMut() -
 pub struct Network {
     directory: tempfile::TempDir,
     peers: BTreeMap<String, Child>,
+    /// The program that peers are started with, if it is not this release's.
+    pub peer_program: Option<PathBuf>,
 }
 
 impl Network {
@@ -64,6 +66,7 @@ impl Network {
         Self {
             directory: tempfile::tempdir().expect("a temporary directory"),
             peers: BTreeMap::new(),
+            peer_program: None,
         }
     }
 
@@ -163,7 +166,7 @@ impl Network {
         log: Stdio,
     ) -> bool {
         let home = self.root().join("actors").join(actor).join("peer");
-        let mut child = Command::new(peer_binary())
+        let mut child = Command::new(self.peer_program.clone().unwrap_or_else(peer_binary))
             .arg("--config")
             .arg(home.join("peer.toml"))
             .args(arguments)

@@ -25,8 +25,12 @@ pub(crate) struct Console {
 
 impl Console {
     pub(crate) fn open(network: &Network, arguments: &[&str]) -> Self {
+        Self::of(network, "user", arguments)
+    }
+
+    pub(crate) fn of(network: &Network, actor: &str, arguments: &[&str]) -> Self {
         let mut command = network.e2l_command(
-            "user",
+            actor,
             &[&["console", "--listen", "127.0.0.1:0"], arguments].concat(),
         );
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();

@@ -18,6 +18,7 @@ mod terms;
 mod unchecked;
 mod unconfirmed;
 mod validity;
+mod verdicts;
 
 use e2l_event::Event;
 use e2l_tests::Scenario;

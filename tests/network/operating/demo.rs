@@ -157,7 +157,8 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
         .unwrap();
     use_browser(entrance, &["demo", demo.directory.to_str().unwrap()]);
     for (file, code, words) in [
-        ("bill-provider-sample-1.html", 0, "valid: every charge"),
+        ("unchanged.html", 0, "valid: every charge"),
+        ("bill-provider-sample-1.html", 3, "DISPUTED by user"),
         ("changed-page.html", 1, "its page was changed"),
         ("changed-data.html", 1, "it says that `total` is"),
     ] {

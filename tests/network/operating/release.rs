@@ -1,10 +1,13 @@
 //! Files that release 0.1.0 has written must stay readable. `tests/releases` describes them.
 
-use e2l_tests::{HostClock, Network, TIMEOUT, copy_dir, now_nano, repository, said, succeed, wait_until};
-use serde_json::Value;
+use e2l_tests::{
+    HostClock, Network, TIMEOUT, binary, copy_dir, now_nano, repository, said, succeed, wait_until,
+};
+use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 const RELEASE: &str = "0.1.0";
 /// The genesis fixes the peer's address. No other test uses this one.
@@ -34,71 +37,232 @@ impl Drop for Collector {
     }
 }
 
+/// A copy of a released network, run by that release's peers. All processes start an hour after the files were
+/// written, so that the certificates never expire.
+struct Released {
+    network: Network,
+    clock: HostClock,
+    actors: &'static [&'static str],
+}
+
+impl Released {
+    fn start(directory: &Path, actors: &'static [&'static str]) -> Self {
+        let mut network = Network::in_new_directory();
+        copy_dir(&directory.join("network"), &network.root());
+        for file in files(&network.root()) {
+            std::fs::set_permissions(file, PermissionsExt::from_mode(0o600)).unwrap();
+        }
+        let old =
+            std::env::var_os("E2L_RELEASED_PEER").map_or_else(|| binary("e2l-previous-peer"), PathBuf::from);
+        let releases = [&old, &binary("e2l-peer")];
+        for actor in actors {
+            network.configure_peer(actor, |settings| format!("releases = {releases:?}\n{settings}"));
+        }
+        network.peer_program = Some(old);
+        let written = std::fs::read_to_string(directory.join("written")).unwrap();
+        let mut released = Self {
+            network,
+            clock: HostClock::new(),
+            actors,
+        };
+        released.start_at(written.trim().parse::<i64>().unwrap() + 3600);
+        released
+    }
+
+    fn start_at(&mut self, unix_seconds: i64) {
+        self.clock.set(unix_seconds - now_nano() / 1_000_000_000);
+        for actor in self.actors {
+            self.network.start_peer_with_clock(actor, &self.clock);
+        }
+    }
+
+    /// Repeats a command until it succeeds, because peers may be starting. Returns what it prints.
+    fn e2l(&self, actor: &str, arguments: &[&str]) -> String {
+        let began = Instant::now();
+        loop {
+            let output = self
+                .network
+                .e2l_command(actor, arguments)
+                .envs(self.clock.environment())
+                .output()
+                .unwrap();
+            if output.status.success() {
+                return String::from_utf8(output.stdout).unwrap().trim().to_owned();
+            }
+            assert!(began.elapsed() < 2 * TIMEOUT, "{arguments:?}: {}", said(&output));
+            std::thread::sleep(Duration::from_millis(200));
+        }
+    }
+
+    /// Changes the execution engine, as docs/how-to/governance.md says. This release's peers take over at the
+    /// next block.
+    fn upgrade(&self) {
+        let id = self.e2l(
+            "provider",
+            &[
+                "proposal",
+                "create",
+                "engine",
+                binary("e2l-peer").to_str().unwrap(),
+            ],
+        );
+        for actor in &self.actors[1..] {
+            self.e2l(actor, &["proposal", "approve", &id]);
+        }
+    }
+
+    fn wait_for_takeover(&self) {
+        for actor in self.actors {
+            wait_until("this release has taken over", TIMEOUT, || {
+                self.network
+                    .peer_log(actor)
+                    .contains("executes with another engine")
+                    .then_some(())
+            });
+        }
+    }
+}
+
 #[test]
 fn the_ledger_goes_on_with_the_events_of_the_spool() {
-    let mut network = Network::in_new_directory();
-    copy_dir(&kept(RELEASE).join("network"), &network.root());
-    for file in files(&network.root()) {
-        std::fs::set_permissions(file, PermissionsExt::from_mode(0o600)).unwrap();
-    }
-    // All processes run an hour after the files were written, so that the certificates never expire.
-    let written = std::fs::read_to_string(kept(RELEASE).join("written")).unwrap();
-    let clock = HostClock::new();
-    clock.set(written.trim().parse::<i64>().unwrap() + 3600 - now_nano() / 1_000_000_000);
-    let e2l = |network: &Network, arguments: &[&str]| {
-        succeed(
-            network
-                .e2l_command("provider", arguments)
-                .envs(clock.environment()),
-        )
-    };
-    let sequences = |network: &Network| {
+    let released = Released::start(&kept(RELEASE), &["provider"]);
+    let (network, e2l) = (&released.network, |arguments: &[&str]| {
+        released.e2l("provider", arguments)
+    });
+    let sequences = || {
         let events: Vec<Value> =
-            serde_json::from_str(&e2l(network, &["events", "--limit", "1000", "-o", "json"])).unwrap();
+            serde_json::from_str(&e2l(&["events", "--limit", "1000", "-o", "json"])).unwrap();
         Vec::from_iter(
             events
                 .iter()
                 .map(|event| (event["sequence"].as_u64().unwrap(), event["type"].clone())),
         )
     };
-    let containers = |network: &Network| {
-        sequences(network)
-            .iter()
-            .filter(|(_, kind)| kind == "container")
-            .count() as u64
-    };
+    let containers = || sequences().iter().filter(|(_, kind)| kind == "container").count() as u64;
 
-    network.start_peer_with_clock("provider", &clock);
-    assert_eq!(containers(&network), EVENTS / 2);
+    assert_eq!(containers(), EVENTS / 2);
+    released.upgrade();
 
     // This source has no events of its own, so the other half must come from the spool.
     network.configure_synthetic(1, 0.0, 0);
-    let _collector = Collector(network.collector_in(1, &COLLECT, clock.environment()));
+    let _collector = Collector(network.collector_in(1, &COLLECT, released.clock.environment()));
     wait_until("the spool is delivered", TIMEOUT, || {
-        (containers(&network) == EVENTS).then_some(())
+        (containers() == EVENTS).then_some(())
     });
+    released.wait_for_takeover();
     assert!(
-        sequences(&network)
+        sequences()
             .iter()
             .zip(1..)
             .all(|((sequence, _), next)| *sequence == next)
     );
-    assert!(!e2l(&network, &["events", "--limit", "1000", "-o", "json"]).contains("\"gap\""));
-    e2l(&network, &["peer", "audit", "--replay"]);
+    assert!(!e2l(&["events", "--limit", "1000", "-o", "json"]).contains("\"gap\""));
+    e2l(&["peer", "audit", "--replay"]);
 }
 
 #[test]
-fn the_bill_is_valid() {
-    let output = Command::new(e2l_tests::binary("e2l"))
-        .args(["verify", "bill.html", "--genesis", "genesis.json"])
-        .current_dir(kept(RELEASE).join("bill"))
-        .output()
-        .unwrap();
-    assert!(
-        output.status.success() && said(&output).starts_with("valid"),
-        "{}",
-        said(&output)
+fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
+    let mut released = Released::start(&kept(RELEASE).join("month"), &["provider", "user"]);
+    let list = released.e2l("user", &["statement", "list"]);
+    assert!(list.contains("disputed: line 3"), "{list}");
+    released.upgrade();
+
+    // The container that has run since November ends on 15 December 2026 at 12:30.
+    let history: Value =
+        serde_json::from_str(&released.e2l("provider", &["history", "web", "-o", "json"])).unwrap();
+    let die = json!({
+        "Type": "container", "Action": "die", "scope": "local", "time": 1_797_337_800, "timeNano": 1_797_337_800_000_000_000_i64,
+        "Actor": { "ID": history[0]["actor_id"], "Attributes": { "com.docker.compose.project": "shop", "name": "web", "exitCode": "0" } },
+    });
+    let recording = released.network.root().join("end.jsonl");
+    std::fs::write(&recording, format!("{die}\n")).unwrap();
+    let replay = [
+        "--source",
+        &format!("replay:{}", recording.display()),
+        "--exit-when-done",
+    ];
+    let mut collector = Collector(
+        released
+            .network
+            .collector_in(1, &replay, released.clock.environment()),
     );
+    assert!(
+        wait_until("the end is recorded", 2 * TIMEOUT, || collector
+            .0
+            .try_wait()
+            .unwrap())
+        .success()
+    );
+    released.wait_for_takeover();
+
+    // On 2 January, this release's programs are the installed ones.
+    for actor in released.actors {
+        released.network.stop_peer(actor);
+    }
+    released.network.peer_program = None;
+    released.start_at(1_798_891_200);
+    let bill = released.network.root().join("bill.html").display().to_string();
+    released.e2l(
+        "provider",
+        &[
+            "statement",
+            "answer",
+            "provider/shop/1",
+            "--line",
+            "3",
+            "--text",
+            "It had two",
+        ],
+    );
+    released.e2l("user", &["statement", "accept", "provider/shop/1"]);
+    released.e2l(
+        "provider",
+        &[
+            "statement",
+            "issue",
+            "provider/shop",
+            "--month",
+            "2026-12",
+            "--out",
+            &bill,
+        ],
+    );
+    let verdict: Value =
+        serde_json::from_str(&released.e2l("user", &["verify", &bill, "-o", "json"])).unwrap();
+    // 348.5 hours with two CPUs: 5.00 + 3.49 + 13.94, and 19% VAT.
+    assert_eq!(verdict["statement"]["total"], "26.69");
+    released.e2l("user", &["statement", "accept", "provider/shop/2"]);
+    released.e2l("user", &["peer", "audit", "--replay"]);
+}
+
+/// `lib/query` tests the many bills.
+#[test]
+fn released_bill_proofs_and_exports_are_valid() {
+    let is_verified = |file: &PathBuf| file.ends_with("bill.html") || file.ends_with("_manifest.json");
+    let is_proof = |file: &PathBuf| !file.ends_with("genesis.json");
+    let found = |directory: &str, is_wanted: &dyn Fn(&PathBuf) -> bool| {
+        let directory = kept(RELEASE).join(directory);
+        let wanted = files(&directory).into_iter().filter(is_wanted);
+        Vec::from_iter(wanted.map(|file| (file, directory.join("genesis.json"))))
+    };
+    let all = [
+        found("bill", &is_verified),
+        found("proofs", &is_proof),
+        found("export", &is_verified),
+    ];
+    assert!(
+        all[0].len() == 1 && all[1].len() >= 5 && all[2].len() >= 3,
+        "{all:?}"
+    );
+    for (file, genesis) in all.concat() {
+        let mut verify = Command::new(binary("e2l"));
+        verify
+            .args(["verify", "--require-proofs"])
+            .arg(&file)
+            .arg("--genesis")
+            .arg(genesis);
+        assert!(succeed(&mut verify).starts_with("valid"), "{file:?}");
+    }
 }
 
 /// Writes the network of the present version, if `E2L_BLESS` is set and none is kept.

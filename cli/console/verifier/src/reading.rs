@@ -118,11 +118,10 @@ impl Readings {
             Poll::Ready(Err(QueryError::Source(Failure::Unproven(why @ Unproven::TooLarge(_))))) => {
                 json!({ "failed": format!("{why}: choose a shorter period, or start the console with --recorded-by ACTOR") })
             }
-            Poll::Ready(Err(
-                why @ (QueryError::Source(Failure::Unproven(_))
-                | QueryError::Invalid(_)
-                | QueryError::Mismatch { .. }),
-            )) => {
+            Poll::Ready(Err(QueryError::Unsupported(why))) => {
+                json!({ "failed": format!("{why}: upgrade e2l to a later release") })
+            }
+            Poll::Ready(Err(why @ QueryError::Source(Failure::Unproven(_)))) => {
                 json!({ "failed": why.to_string(), "unproven": true })
             }
             Poll::Ready(Err(why)) => json!({ "failed": why.to_string() }),

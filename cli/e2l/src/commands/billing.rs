@@ -4,14 +4,15 @@ use crate::commands::events::moment;
 use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
+use crate::output::quoted;
 use crate::session::Session;
 use crate::session::request::request;
 use e2l_billing::contract::{Calendar, Exchange, Message, TariffAction, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until, statement_of};
-use e2l_client::{Verifier, VerifyError};
+use e2l_billing::{BillingError, CHAINCODE, Coverage, Fetcher, Record, TariffName, Until, statement_of};
+use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
-use e2l_usage::EVENTS_CONTRACT;
+use e2l_query::{QueryError, Reader};
 use std::collections::BTreeSet;
 
 /// Decimals of a quantity in JSON and CSV listings. Spreadsheets cannot read exact fractions such as 1/3.
@@ -20,43 +21,52 @@ pub const DATA_DECIMALS: u8 = 12;
 /// The advice to show if the network lacks this release's billing contract.
 const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l proposal approve ID`";
 
-impl From<BillingError<VerifyError>> for CliError {
-    fn from(error: BillingError<VerifyError>) -> Self {
+impl From<QueryError<VerifyError>> for CliError {
+    fn from(error: QueryError<VerifyError>) -> Self {
+        let next = error.next_step().unwrap_or_default().to_owned();
         match error {
-            BillingError::Source(error) => error.into(),
-            BillingError::Tariff { what, next } => Self::refused(what, next),
-            BillingError::Request { what, next } => Self::usage(what, next),
-            BillingError::Invalid(what) => Self::refused(
-                what,
-                "do not pay it: ask its issuer to cancel it and to issue it again",
-            ),
-            BillingError::Label(_) => Self::refused(
-                crate::output::sanitise(&error.to_string()),
-                "agree on it first with `e2l proposal create labels`, or select by project or service",
-            ),
+            QueryError::Source(error) => error.into(),
+            QueryError::Tariff { what, .. } => Self::refused(quoted(what), next),
+            QueryError::Request { what, .. } | QueryError::Unsupported(what) => {
+                Self::usage(quoted(what), next)
+            }
         }
     }
 }
 
-/// Creates [`Biller`]s that read verified data from peers, and cache their results on disk.
-pub struct LiveBiller(Verifier, CacheShelf);
-
-impl LiveBiller {
-    /// Returns the biller of one tariff.
-    pub fn of(&self, name: &TariffName) -> Biller<'_, e2l_client::LedgerClient> {
-        Biller::new(&self.0, EVENTS_CONTRACT, name.clone()).with_shelf(&self.1)
+impl From<BillingError<VerifyError>> for CliError {
+    fn from(error: BillingError<VerifyError>) -> Self {
+        QueryError::from(error).into()
     }
 }
 
-/// Creates a [`LiveBiller`] for the session's network.
+/// Reads verified data from peers, and caches the tariffs' messages on disk.
+pub struct LiveReader<'a>(Verifier, CacheShelf, &'a Session);
+
+impl LiveReader<'_> {
+    /// Returns the reader that answers the caller's questions.
+    pub fn reader(&self) -> Reader<'_, LedgerClient> {
+        Reader {
+            verifier: &self.0,
+            cache: Some(&self.1),
+            recorded_by: None,
+            viewer: self.2.actor(),
+        }
+    }
+
+    /// Returns the fetcher of one tariff.
+    pub fn of(&self, name: &TariffName) -> Fetcher<'_, LedgerClient> {
+        self.reader().fetcher(name)
+    }
+}
+
+/// Creates a [`LiveReader`] for the session's network.
 ///
 /// # Errors
 /// The session's checkpoint cannot be read.
-pub fn biller(session: &Session) -> CliResult<LiveBiller> {
-    Ok(LiveBiller(
-        session.verifier()?,
-        CacheShelf::new(&session.network(), CHAINCODE),
-    ))
+pub fn live_reader(session: &Session) -> CliResult<LiveReader<'_>> {
+    let cache = CacheShelf::new(&session.network(), CHAINCODE);
+    Ok(LiveReader(session.verifier()?, cache, session))
 }
 
 /// Reads the agreed tariffs of an issuer, without the tariff `except`.
@@ -64,7 +74,7 @@ pub fn biller(session: &Session) -> CliResult<LiveBiller> {
 /// # Errors
 /// No peer answers, or an answer is not proven.
 pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffName>) -> CliResult<Coverage> {
-    let (live, mut records) = (biller(session)?, Vec::new());
+    let (live, mut records) = (live_reader(session)?, Vec::new());
     for name in tariffs_of(session, [issuer.to_owned()].into()).await? {
         if name.issuer == issuer && Some(&name) != except && unagreed(session, &name).await?.is_none() {
             records.push(live.of(&name).record().await?);
@@ -217,7 +227,7 @@ pub async fn tariffs(
 pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exchange> {
     match unagreed(session, name).await? {
         Some(exchange) => Ok(exchange),
-        None => Ok(biller(session)?.of(name).record().await?.exchange),
+        None => Ok(live_reader(session)?.of(name).record().await?.exchange),
     }
 }
 
@@ -229,7 +239,7 @@ pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exch
 /// # Errors
 /// No peer answers, or an answer is not proven.
 pub async fn unagreed(session: &Session, name: &TariffName) -> CliResult<Option<Exchange>> {
-    let exchange = biller(session)?.of(name).summary().await?;
+    let exchange = live_reader(session)?.of(name).summary().await?;
     Ok(exchange.filter(|exchange| exchange.agreed_version().is_none()))
 }
 
@@ -338,7 +348,7 @@ pub async fn send_message(
         _ => code.remedy().to_owned(),
     };
     Err(CliError::refused(
-        format!("the ledger has refused it: {}", crate::output::quoted(why)),
+        format!("the ledger has refused it: {}", quoted(why)),
         next,
     ))
 }
@@ -351,7 +361,7 @@ fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
             let actor = rest.split([' ', ',']).next().unwrap_or_default();
             format!(
                 "run it with --actor {}, or with that actor's --profile",
-                crate::output::quoted(actor)
+                quoted(actor)
             )
         }
         TariffAction::Accept { statement, .. } if why.contains("withdraw") => {

@@ -4,31 +4,25 @@
 //! proven events, and compares it with what the issuer has signed.
 
 mod bill_file;
-mod checks;
 mod file;
 mod issue;
 mod list;
 mod reconcile;
 mod show;
+mod verdict;
 mod verify;
 
 pub use reconcile::{ReconcileArgs, run as reconcile};
-pub use verify::verify_statement;
+pub use verify::{too_new, verify_statement};
 
-use crate::commands::billing::{ScopeArgs, biller, send_message};
+use crate::commands::billing::{ScopeArgs, live_reader, send_message};
 use crate::error::{CliError, CliResult};
-use crate::output::{quoted, sanitise, short_id};
+use crate::output::sanitise;
 use crate::session::Session;
-use crate::values::overrides::Override;
-use checks::{
-    check_as_issued, check_earlier, check_excluded, not_accepted, recompute, warn_of_unconfirmed,
-    warn_of_unexcluded,
-};
 use e2l_billing::contract::TariffAction;
-use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened, sort_by_container};
+use e2l_billing::{BillingError, Pricing, Statement, TariffName, sort_by_container};
 use e2l_ledger::Role;
-use e2l_usage::EVENTS_CONTRACT;
-use file::{OutFile, reader};
+use file::{FileReader, OutFile};
 use issue::{DraftArgs, Purpose, draft};
 use list::list;
 use std::str::FromStr;
@@ -40,7 +34,10 @@ pub enum StatementCommand {
     Draft(DraftArgs),
     /// Compute the next statement and put its digest on the ledger, as the issuer
     Issue(DraftArgs),
-    /// Recompute a statement from the ledger, and show it with its disputes and answers
+    /// Recompute a statement from the ledger, and show it with its disputes and its verdict
+    ///
+    /// The exit code is the verdict's, as for `e2l verify`. With --out or --line it is 0, unless the statement
+    /// is false.
     Show(ShowArgs),
     /// List the statements that you have issued or must pay, with their states
     List(ScopeArgs),
@@ -49,7 +46,7 @@ pub enum StatementCommand {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
     },
-    /// Accept a statement, as the customer; this withdraws answered disputes
+    /// Accept a valid statement, as the customer; this withdraws answered disputes
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
@@ -180,66 +177,37 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     note_state(session, name, "").await
 }
 
-/// Refuses a statement that a witness contradicts. Events that the witness recorded after the statement was
-/// issued count too.
-async fn check_witnesses(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
-    let found = biller(session)?
-        .of(&record.name)
-        .contradictions_now(record, statement)
-        .await?;
-    let Some(first) = found.first().or(statement.contradictions.first()) else {
-        return Ok(());
-    };
-    let more = match found.len() {
-        0 | 1 => String::new(),
-        count => format!(", and there are {} more contradictions", count - 1),
-    };
-    Err(CliError::refused(
-        format!(
-            "not accepted: the witness {} has recorded {} s of {} differently{more}",
-            first.witness,
-            shortened(&first.seconds, 3),
-            quoted(&first.name)
-        ),
-        format!(
-            "compare them with `e2l history {}`; then dispute the statement, or repeat this command with --allow contradicted",
-            short_id(&first.container)
-        ),
-    ))
-}
-
-/// Recomputes and checks a statement, withdraws its answered disputes, and accepts it.
+/// Accepts a statement if its verdict is valid, and withdraws its answered disputes.
 async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
-    let recomputed = recompute(session, name).await?;
-    check_as_issued(name, &recomputed)?;
-    let (record, statement) = &recomputed;
-    check_earlier(session, name, record).await?;
-    if !session.allows(Override::Contradicted) {
-        check_witnesses(session, record, statement).await?;
+    let mut acceptance = live_reader(session)?
+        .reader()
+        .acceptance(&name.tariff, name.number)
+        .await?;
+    verdict::allow(&mut acceptance.verdict, session.allowed());
+    verdict::require_valid(&acceptance.verdict, &format!("not accepted: {name}"))?;
+    acceptance
+        .verdict
+        .reasons
+        .iter()
+        .for_each(|reason| session.warn(&sanitise(&reason.text)));
+    for earlier in acceptance.made_final {
+        session.note(&format!(
+            "{}/{earlier} is not accepted yet, and cannot be cancelled once {name} is",
+            name.tariff
+        ));
     }
-    check_excluded(session, record, statement)?;
-    if !session.allows(Override::Unconfirmed) && warn_of_unconfirmed(session, record, statement).await? {
-        return Err(not_accepted());
-    }
-    if let Some(State::Answered(lines)) = record.state_of(name.number) {
-        for line in lines {
-            let statement = name.number;
-            send_message(session, &name.tariff, TariffAction::Withdraw { statement, line }).await?;
+    for message in acceptance.messages {
+        send_message(session, &name.tariff, message.clone()).await?;
+        if let TariffAction::Withdraw { line, .. } = message {
             session.note(&format!("the dispute of line {line} is withdrawn"));
         }
     }
-    let digest = record.state(name.number).map(|state| state.digest.clone());
-    let deed = TariffAction::Accept {
-        statement: name.number,
-        digest: digest.unwrap_or_default(),
-    };
-    send_message(session, &name.tariff, deed).await?;
-    note_state(session, name, &format!(": {}", amounts(statement))).await
+    note_state(session, name, &format!(": {}", amounts(&acceptance.statement))).await
 }
 
 /// Prints a statement's current state, followed by `details`.
 async fn note_state(session: &Session, name: &StatementName, details: &str) -> CliResult<()> {
-    let record = biller(session)?.of(&name.tariff).record().await?;
+    let record = live_reader(session)?.of(&name.tariff).record().await?;
     if let Some(state) = record.state_of(name.number) {
         session.note(&format!("{name} is {state}{details}"));
     }
@@ -251,18 +219,18 @@ async fn note_state(session: &Session, name: &StatementName, details: &str) -> C
 /// The issuer may have signed a false number of lines, so a line of the recomputed statement counts too. Any
 /// line number is accepted if the statement has no lines, or if this release cannot compute the statement.
 async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliResult<()> {
-    let live = biller(session)?;
-    let biller = live.of(&name.tariff);
-    let record = biller.record().await?;
+    let live = live_reader(session)?;
+    let fetcher = live.of(&name.tariff);
+    let record = fetcher.record().await?;
     let signed = record.issued(name.number).map_or(0, |(issued, _)| issued.lines);
     if signed == 0 || (1..=signed).contains(&line) {
         return Ok(());
     }
-    let recomputed = match biller.again(&record, name.number).await {
+    let evidence = match fetcher.issued(&record, name.number).await {
         Err(BillingError::Source(error)) => return Err(error.into()),
         other => other.ok(),
     };
-    let Some(recomputed) = recomputed.and_then(|statement| statement.issued()) else {
+    let Some(recomputed) = evidence.and_then(|evidence| Pricing::of(&evidence).statement().issued()) else {
         return Ok(());
     };
     let lines = signed.max(recomputed.lines);
@@ -301,24 +269,17 @@ fn amounts(statement: &Statement) -> String {
 /// # Errors
 /// There is no such statement, it does not follow from the ledger, or its proofs are too large for a file.
 pub async fn bill_html(session: &Session, name: &StatementName) -> CliResult<String> {
-    let verifier = reader(session)?;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name.tariff.clone());
-    let record = biller.record().await?;
-    let statement = biller.again(&record, name.number).await?;
-    let html = file::with_proofs(&verifier, (&record, &statement))
-        .await?
-        .to_html(&record);
-    check_as_issued(name, &(record, statement)).map(|()| html)
+    let source = FileReader::new(session)?;
+    let checked = source.reader().check(&name.tariff, name.number).await?;
+    verdict::refuse_false(&checked.verdict, &name.to_string())?;
+    Ok(checked.to_html(&source.reader().file(&checked).await?))
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
-    let name = &args.statement;
-    let verifier = reader(session)?;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name.tariff.clone());
-    let record = biller.record().await?;
-    let statement = biller.again(&record, name.number).await?;
+    let (name, source) = (&args.statement, FileReader::new(session)?);
+    let mut checked = source.reader().check(&name.tariff, name.number).await?;
     if let Some(line) = args.line {
-        let mut runs = biller.runs_of(&record, &statement).await?;
+        let mut runs = Pricing::of(&checked.evidence).runs();
         let place = (line as usize).checked_sub(1);
         let advice = format!("name a line from 1 to {}", runs.len());
         let runs = place.and_then(|place| runs.get_mut(place));
@@ -326,16 +287,23 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
             CliError::usage(format!("line {line} of {name} is not computed from runs"), advice)
         })?;
         sort_by_container(runs);
-        return show::runs(session, runs);
+        let printed = show::runs(session, runs);
+        return verdict::refuse_false(&checked.verdict, &name.to_string()).and(printed);
     }
     if let Some(out) = &args.out {
-        session.note(&out.write(session, &verifier, (&record, &statement)).await?);
+        session.note(&out.write(&source, &checked).await?);
     }
-    show::statement(session, &statement, Some(&record))?;
-    warn_of_unexcluded(session, &record, &statement);
-    warn_of_unconfirmed(session, &record, &statement).await?;
-    if let Some(later) = record.corrected_by(name.number) {
-        session.note(&format!("{name} is corrected by statement {later}"));
+    live_reader(session)?
+        .reader()
+        .check_other_tariffs(&mut checked)
+        .await?;
+    verdict::allow(&mut checked.verdict, session.allowed());
+    // The verdict comes first, because a closed pipe ends the command with exit code 0.
+    let printed = show::statement(session, &checked);
+    if args.out.is_none() {
+        verdict::require_valid(&checked.verdict, &name.to_string())?;
     }
-    check_as_issued(name, &(record, statement))
+    verdict::refuse_false(&checked.verdict, &name.to_string()).and(printed)?;
+    session.note(&verdict::in_words(&checked.verdict, &name.to_string()));
+    Ok(())
 }

@@ -7,13 +7,13 @@ mod file;
 pub(super) use coverage::check_statement;
 
 use crate::commands::billing::{
-    ScopeArgs, TariffArgs, biller, calendar, caller, exchange_of, send_message, sole, tariff_names,
+    ScopeArgs, TariffArgs, calendar, caller, exchange_of, live_reader, send_message, sole, tariff_names,
 };
 use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
-use e2l_billing::contract::{Bills, Tariff, TariffAction};
+use e2l_billing::contract::{Bills, TariffAction};
 use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::actor_of;
@@ -166,7 +166,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         issuer: caller(session),
         name: terms.tariff.name.clone(),
     };
-    biller(session)?.of(&name).can_bill(&terms)?;
+    live_reader(session)?.of(&name).can_bill(&terms)?;
     coverage::check_version(session, &name, &terms).await?;
     warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
@@ -207,9 +207,9 @@ fn warn_of_short_ids(session: &Session, terms: &Terms) {
 
 async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
     let name = args.tariff.clone();
-    let live = biller(session)?;
+    let live = live_reader(session)?;
     let record = live.of(&name).record().await?;
-    let Some(tariff) = newest(&record) else {
+    let Some(tariff) = record.newest_version() else {
         return Err(CliError::refused(
             format!("there is no tariff {name}"),
             "`e2l tariff list` shows your tariffs",
@@ -256,6 +256,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
             quoted(zone)
         ));
     }
+    changes(&record).iter().for_each(|line| session.note(line));
     let digest = record.exchange.proposed.clone();
     send_message(session, &name, TariffAction::Agree { version, digest }).await?;
     session.note(&format!(
@@ -274,7 +275,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
 }
 
 async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
-    let record = biller(session)?.of(name).record().await?;
+    let record = live_reader(session)?.of(name).record().await?;
     let until_nano = calendar(&record).day(day).ok_or_else(|| {
         CliError::usage(
             format!("`{}` is not a day", quoted(day)),
@@ -295,8 +296,8 @@ async fn close(
     done: &str,
     deed: fn(u32) -> TariffAction,
 ) -> CliResult<()> {
-    let record = biller(session)?.of(name).record().await?;
-    let version = newest(&record).map_or(0, |tariff| tariff.version);
+    let record = live_reader(session)?.of(name).record().await?;
+    let version = record.newest_version().map_or(0, |tariff| tariff.version);
     send_message(session, name, deed(version)).await?;
     session.note(&format!(
         "version {version} of {name} is {done}; the next one will be version {}",
@@ -347,12 +348,24 @@ fn prices(terms: &Terms) -> String {
     Vec::from_iter(lines.chain(taxes).chain(invoice)).join("; ")
 }
 
-/// Returns the tariff's most recently proposed version.
-fn newest(record: &Record) -> Option<&Tariff> {
-    record.said.iter().rev().find_map(|said| match &said.deed {
-        TariffAction::Propose(tariff) => Some(tariff.as_ref()),
-        _ => None,
-    })
+/// Returns lines of text that say what the newest version changes; none for a first version.
+fn changes(record: &Record) -> Vec<String> {
+    let Some((newest, (before, changes))) = record.newest_version().zip(record.newest_changes()) else {
+        return Vec::new();
+    };
+    let (version, from) = (newest.version, &newest.from);
+    let title = match changes.is_empty() {
+        true => {
+            format!("version {version} applies from {from}, and changes nothing else of version {before}")
+        }
+        false => format!("from {from} on, version {version} changes this of version {before}:"),
+    };
+    let lines = changes.iter().map(|change| format!("- {change}"));
+    Vec::from_iter(
+        std::iter::once(title)
+            .chain(lines)
+            .map(|line| sanitise(&line).into_owned()),
+    )
 }
 
 async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
@@ -374,7 +387,7 @@ async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
             ));
         }
         if let Some(until) = exchange.until_nano {
-            let calendar = calendar(&biller(session)?.of(&name).record().await?);
+            let calendar = calendar(&live_reader(session)?.of(&name).record().await?);
             notes.push(format!(
                 "{name} bills nothing from {:.10} on",
                 calendar.show(until)
@@ -440,7 +453,7 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
             },
         )?,
     };
-    let record = biller(session)?.of(&name).record().await?;
+    let record = live_reader(session)?.of(&name).record().await?;
     let mut out = std::io::stdout().lock();
     if session.format() != Format::Table {
         let versions = record.said.iter().filter_map(|said| match &said.deed {
@@ -477,7 +490,12 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
     }
     let in_force = record.exchange.exclusions.in_force();
     let in_force = in_force.map(|exclusion| format!("excluded by both sides: the events of {exclusion}"));
-    let lines = Vec::from_iter(in_force.chain(exclusions::requests(&record)));
+    let lines = Vec::from_iter(
+        changes(&record)
+            .into_iter()
+            .chain(in_force)
+            .chain(exclusions::requests(&record)),
+    );
     if !lines.is_empty() {
         writeln!(out, "\n# {}", lines.join("\n# "))?;
     }

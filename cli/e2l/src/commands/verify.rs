@@ -1,13 +1,13 @@
 //! `e2l verify`: checks a bill, a proof file or an export offline.
 
 use crate::commands::export;
-use crate::commands::statement::verify_statement;
+use crate::commands::statement::{too_new, verify_statement};
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::reading::event_view::{event_table, life_table};
 use crate::session::Session;
 use crate::settings::{Environment, Global, IdentitySource};
-use e2l_billing::StatementFile;
+use e2l_billing::{StatementFile, UnreadableFile};
 use e2l_devnet::read_genesis;
 use e2l_export::{Manifest, ManifestKind};
 use e2l_ledger::Role;
@@ -67,16 +67,16 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
             ));
         }
     };
-    if let Some((file, html)) = statement_at(&args.file)? {
+    if let Some((file, text)) = statement_at(&args.file)? {
         let checkpoint = global.checkpoint(around, profile);
         let session = settings
             .map(|settings| Session::open(settings, Role::Client))
             .transpose()?;
         return verify_statement(
-            (&file, html.as_deref()),
+            (&file, &text),
             anchor,
             (checkpoint.as_deref(), session.as_ref()),
-            format,
+            (format, &global.allow),
         );
     }
     if global.checkpoint.is_some() {
@@ -125,24 +125,17 @@ fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     }
 }
 
-/// Parses the file as a statement, and also returns its text if it is an HTML bill. Returns `None` if it is
-/// another kind of file.
-fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, Option<String>)>> {
+/// Parses the file as a statement, and also returns its text. Returns `None` if it is another kind of file.
+fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, String)>> {
     let text = read_text(path)?;
-    let read = match StatementFile::from_html(&text) {
-        Some(file) => file.map(|file| (file, Some(text))).map_err(quoted),
-        None if text.trim_start().starts_with('<') => Err("it carries no proofs".to_owned()),
-        None if StatementFile::is_statement_file(&text) => {
-            strict_json::read(&text).map(|file| (file, None)).map_err(quoted)
-        }
-        None => return Ok(None),
-    };
-    read.map(Some).map_err(|why| {
-        CliError::refused(
-            format!("{} is not a complete statement: {why}", path.display()),
+    let file = StatementFile::parse(&text).map_err(|error| match error {
+        UnreadableFile::Version(_) => too_new(error),
+        UnreadableFile::Malformed(why) => CliError::refused(
+            format!("{} is not a complete statement: {}", path.display(), quoted(why)),
             "ask whoever sent it for the file that `e2l statement issue --out` writes",
-        )
-    })
+        ),
+    })?;
+    Ok(file.map(|file| (file, text)))
 }
 
 fn verify_export(

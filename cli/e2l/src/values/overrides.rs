@@ -4,11 +4,21 @@
 /// A value of `--allow`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Override {
-    /// Accept a statement that a witness contradicts
+    /// Count a statement as valid although its issuer has added charges by hand
+    AddedCharges,
+    /// The same, although you have accepted another tariff's statement for some of its run time
+    BilledTwice,
+    /// The same, although a witness contradicts it
     Contradicted,
-    /// Accept a statement with containers that no Swarm manager confirms as tasks
+    /// The same, although its issuer could have made up the ledger alone
+    IssuerOnly,
+    /// The same, although later events give a lower total; a later statement may correct it
+    TooHigh,
+    /// The same, although no Swarm manager confirms some of its containers as tasks
     Unconfirmed,
-    /// Issue or accept a statement that counts events which you have asked to exclude
+    /// The same, although no witness saw some of its run time
+    Unwitnessed,
+    /// The same, although it counts events which you have asked to exclude; or issue such a statement
     Unexcluded,
     /// Make the quorum depend on peers that do not answer. If they are gone for good, the ledger stops for ever
     AbsentPeers,

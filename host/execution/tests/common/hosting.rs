@@ -5,7 +5,7 @@ use super::peer::{Orderer, Peer, Shelf, executor, outcomes};
 use super::{call, contracts, create_event, event};
 use bytes::Bytes;
 use e2l_billing::contract::{Calendar, Message, Tariff, TariffAction};
-use e2l_billing::{Biller, BillingError, Draft, Record, Statement, Until};
+use e2l_billing::{Draft, Record, Statement, TariffName, Until};
 use e2l_event::labels::{COMPOSE_PROJECT, RELABEL_ACTION, RELABEL_EVERY};
 use e2l_event::{Event, EventKind, Facts, Observation, Resources};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, PageEntry, prove_range_with};
@@ -13,8 +13,9 @@ use e2l_ledger::{
     Canonical, ChaincodeDefinition, Digest, Domain, Envelope, Limits, SigningKey, StateKey, ValidationCode,
     Vote,
 };
+use e2l_query::{CheckedStatement, Reader};
 use e2l_reader::{Source, Unproven, Verifier};
-use e2l_usage::{DAY, EVENTS_CONTRACT};
+use e2l_usage::DAY;
 use futures::executor::block_on;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -248,26 +249,20 @@ impl Hosting {
         Verifier::new(source, Arc::new(Anchor::checked(&self.members.genesis)))
     }
 
-    /// Asks a biller that reads this ledger.
-    pub fn ask<T>(&self, question: impl AsyncFnOnce(&Biller<'_, &Self>, &Record) -> T) -> T {
-        let verifier = self.verifier(self);
-        let biller = biller(&verifier);
-        block_on(async { question(&biller, &biller.record().await.unwrap()).await })
-    }
-
     pub fn record(&self) -> Record {
-        self.ask(async |_, record| record.clone())
+        block_on(reader(&self.verifier(self)).fetcher(&tariff_name()).record()).unwrap()
     }
 
     /// The next statement up to a moment, as of a height.
     pub fn draft_at(&self, until: i64, height: u64) -> Statement {
+        let record = self.record();
         let draft = Draft {
-            until: Until::Moment(until),
             height,
-            extras: Vec::new(),
+            ..Draft::new(&record, Until::Moment(until), Vec::new())
         };
-        self.ask(async |biller, record| biller.draft(record, &draft).await)
+        block_on(reader(&self.verifier(self)).draft(record, &draft))
             .unwrap()
+            .statement
     }
 
     /// Issues the next statement, an hour after its end or later. Returns it as a reader computes it again.
@@ -276,18 +271,28 @@ impl Hosting {
         let statement = self.draft_at(until, self.height());
         self.say("provider", TariffAction::Issue(statement.issued().unwrap()))
             .unwrap();
-        assert_eq!(self.again(statement.number).unwrap(), statement);
+        assert_eq!(self.check(statement.number).statement, statement);
         statement
     }
 
-    pub fn again(&self, number: u32) -> Result<Statement, BillingError<Unproven>> {
-        self.ask(async |biller, record| biller.again(record, number).await)
+    /// An issued statement with its verdict, as of the newest block.
+    pub fn check(&self, number: u32) -> CheckedStatement {
+        block_on(reader(&self.verifier(self)).check(&tariff_name(), number)).unwrap()
     }
 }
 
-/// The biller of the tariff.
-pub fn biller<S: Source>(verifier: &Verifier<S>) -> Biller<'_, S> {
-    Biller::new(verifier, EVENTS_CONTRACT, "provider/hosting".parse().unwrap())
+pub fn tariff_name() -> TariffName {
+    "provider/hosting".parse().unwrap()
+}
+
+/// The customer's reader.
+pub fn reader<S: Source>(verifier: &Verifier<S>) -> Reader<'_, S> {
+    Reader {
+        verifier,
+        cache: None,
+        recorded_by: None,
+        viewer: "user",
+    }
 }
 
 impl Source for &Hosting {

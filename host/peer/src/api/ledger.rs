@@ -106,6 +106,21 @@ impl LedgerApi {
         })
     }
 
+    /// Refuses a read of the present state if this peer has halted. Its proofs would verify, but the ledger
+    /// may have gone on without it. Its blocks stay readable, for audits and resumes.
+    fn refuse_if_halted(&self) -> Result<(), Status> {
+        match self.chain.agreement.is_halted() {
+            false => Ok(()),
+            true => Err(refusal_status(&refusal(
+                Reason::Unavailable,
+                format!(
+                    "the peer of {} has halted, so its ledger may be out of date: `e2l status peers` says why",
+                    self.chain.me.member().actor
+                ),
+            ))),
+        }
+    }
+
     /// Returns the snapshot of a recent final height, waiting briefly for it. Height 0 means the newest.
     async fn final_at(&self, height: u64) -> Result<Arc<Executed>, Status> {
         let newest = self.finalized()?.at;
@@ -211,6 +226,7 @@ impl Ledger for LedgerApi {
 
     async fn events(&self, request: Request<EventsRequest>) -> Result<Response<Self::EventsStream>, Status> {
         authorize(&self.chain, &request, Action::Read)?;
+        self.refuse_if_halted()?;
         self.finalized()?;
         let filter = request.get_ref().filter.as_ref();
         if filter.is_some_and(|filter| filter.container_ids.len() + filter.service_ids.len() > MAX_IDS) {
@@ -226,6 +242,7 @@ impl Ledger for LedgerApi {
 
     async fn query(&self, request: Request<QueryRequest>) -> Result<Response<QueryReply>, Status> {
         let certificate = authorize(&self.chain, &request, Action::Read)?;
+        self.refuse_if_halted()?;
         let QueryRequest {
             chaincode,
             function,
@@ -252,6 +269,9 @@ impl Ledger for LedgerApi {
         authorize(&self.chain, &request, Action::Read)?;
         let at = self.finalized()?.at;
         let height = request.into_inner().height;
+        if height > at.header.height {
+            self.refuse_if_halted()?;
+        }
         if height == 0 || height > at.header.height {
             let message = format!(
                 "there is no block {height}: final heights are 1 to {}",
@@ -305,6 +325,7 @@ impl Ledger for LedgerApi {
         request: Request<GetLogPageRequest>,
     ) -> Result<Response<GetLogPageReply>, Status> {
         authorize(&self.chain, &request, Action::Read)?;
+        self.refuse_if_halted()?;
         let GetLogPageRequest {
             chaincode,
             log,
@@ -387,6 +408,7 @@ impl Ledger for LedgerApi {
         request: Request<CollectorsRequest>,
     ) -> Result<Response<CollectorsReply>, Status> {
         authorize(&self.chain, &request, Action::Read)?;
+        self.refuse_if_halted()?;
         let (monitor, at) = (self.monitor.clone(), self.finalized()?.at);
         let reply = self
             .chain
@@ -436,6 +458,7 @@ impl Ledger for LedgerApi {
                 ..GetStateReply::default()
             }));
         }
+        self.refuse_if_halted()?;
         self.finalized()?;
         let proof = prove_value(&self.reader, key).await;
         let proof = proof.map_err(|error| read_error_status(&self.integrity, error.into()))?;
@@ -474,6 +497,7 @@ impl Ledger for LedgerApi {
         request: Request<ChaincodesRequest>,
     ) -> Result<Response<ChaincodesReply>, Status> {
         authorize(&self.chain, &request, Action::Read)?;
+        self.refuse_if_halted()?;
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
         for definition in &self.chain.config().chaincodes {

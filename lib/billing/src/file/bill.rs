@@ -1,8 +1,8 @@
-//! Writes a bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
+//! Writes the page of a new bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
 //!
 //! The HTML depends only on the embedded statement file, and on the tariff's messages that the statement file
 //! proves. A verifier therefore writes the bill again, and compares the bytes. So any change of the markup,
-//! the style or a sentence needs a new version of the file format.
+//! the style or a sentence after a release needs a new version of the file format.
 
 use crate::statement::Statement;
 use crate::statement::text::Row;
@@ -11,50 +11,10 @@ use billing_terms::{Calendar, Party};
 use e2l_usage::DAY;
 
 const STYLE: &str = include_str!("bill.css");
-/// The markup before and after the JSON of the statement file.
-const DATA: (&str, &str) = ("<template id=\"e2l-proofs\">", "</template>");
 
-/// Extracts the JSON of the statement file from a bill; `None` if the text is not a bill.
-pub fn data_of(html: &str) -> Option<&str> {
-    let is_html = html.trim_start_matches('\u{feff}').trim_start().starts_with('<');
-    let (_, rest) = html.split_once(DATA.0).filter(|_| is_html)?;
-    Some(rest.split_once(DATA.1)?.0)
-}
-
-/// Writes the bill of a statement. `json` is the statement file to embed. `record` has the tariff's messages,
-/// as that file proves them.
-pub fn write(statement: &Statement, json: &str, record: &Record) -> String {
-    // `<` and `&` occur only within JSON strings, where these escapes do not change the value.
-    let json = json.replace('<', "\\u003c").replace('&', "\\u0026");
-    format!("{}{}{json}{}\n</html>\n", page(statement, record), DATA.0, DATA.1)
-}
-
-/// Compares the bill `shown` with the correct one, `written`. Returns the first line that differs, as text
-/// from each bill; `None` if the bills are equal.
-///
-/// Line ends and a byte order mark are ignored: mail programs and editors change them, and browsers do not
-/// show them.
-pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
-    let shown = shown.strip_prefix('\u{feff}').unwrap_or(shown);
-    let mut pairs = shown
-        .lines()
-        .map(Some)
-        .chain([None])
-        .zip(written.lines().map(Some).chain([None]));
-    let (shown, written) = pairs.find(|(shown, written)| shown != written)?;
-    let text = |line: Option<&str>| {
-        let pieces = line
-            .unwrap_or_default()
-            .split('<')
-            .map(|piece| piece.split_once('>').map_or(piece, |(_, text)| text));
-        let words = Vec::from_iter(pieces.flat_map(str::split_whitespace).take(40)).join(" ");
-        words.chars().take(200).collect()
-    };
-    Some((text(shown), text(written)))
-}
-
-/// Writes the visible part of a bill. Each line of the HTML has at most one table row.
-fn page(statement: &Statement, record: &Record) -> String {
+/// Writes the visible part of a bill. Each line of the HTML has at most one table row. `revised_total` is the
+/// lower total that later blocks give, if any.
+pub fn page(statement: &Statement, record: &Record, revised_total: Option<&str>) -> String {
     let issued = record.issued(statement.number).map(|(_, said)| said.time_nano);
     let (kind, banner) = match (issued, record.cancelled(statement.number), &statement.invoice) {
         (None, ..) => ("Draft", "This is a draft. It has not been issued."),
@@ -127,7 +87,8 @@ fn page(statement: &Statement, record: &Record) -> String {
 </footer>
 "#,
         name = escaped(&statement.name()),
-        banner = paragraph("banner", banner),
+        banner = paragraph("banner", banner)
+            + &paragraph("banner", &later_changes(statement, record, revised_total)),
         seller = party("From", &statement.issuer, invoice.map(|invoice| &invoice.seller)),
         buyer = party(
             "Bill to",
@@ -162,6 +123,26 @@ fn page(statement: &Statement, record: &Record) -> String {
         network = statement.network,
         digest = statement.digest(),
     )
+}
+
+/// Says that the statement is too high, corrected or disputed. Empty if it is none of these.
+fn later_changes(statement: &Statement, record: &Record, revised_total: Option<&str>) -> String {
+    let is_disputed = record
+        .state(statement.number)
+        .is_some_and(|state| !state.disputed.is_empty());
+    let sentences = [
+        revised_total.map(|total| {
+            format!(
+                "This statement is too high: by later events it comes to {total} {}.",
+                statement.currency
+            )
+        }),
+        record
+            .corrected_by(statement.number)
+            .map(|later| format!("Statement {later} corrects this one.")),
+        is_disputed.then(|| "The customer disputes this statement.".to_owned()),
+    ];
+    Vec::from_iter(sentences.into_iter().flatten()).join(" ")
 }
 
 /// Adds days to a date such as `2026-12-01`. It uses UTC, where all days are equally long.

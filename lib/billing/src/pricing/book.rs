@@ -6,7 +6,7 @@ use crate::tariff::terms::{PricedLine, Terms};
 use billing_terms::Unit;
 use e2l_usage::{
     Container, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
-    continued_life,
+    continued_life, merged,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -144,13 +144,13 @@ pub struct UsageBook<'a> {
     usage: BTreeMap<&'a str, Vec<ContainerUsage<'a>>>,
     /// Pairs of recording actor and id, for Docker and Podman containers.
     ids: BTreeSet<(&'a str, &'a str)>,
-    labels: LabelDays,
+    labels: &'a LabelDays,
 }
 
 impl<'a> UsageBook<'a> {
     /// Builds the book from the containers in `read`. If several collectors have recorded one container,
     /// their recordings are merged.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
+    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: &'a LabelDays) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
@@ -222,6 +222,12 @@ impl<'a> UsageBook<'a> {
             filter.holds(usage.container, usage.watch) && !self.is_id_of_another(filter, usage.container)
         };
         self.labels.billed(scope.terms, priced, scope.time, holds)
+    }
+
+    /// Returns the parts of a scope's time in which any line bills a container, ascending.
+    pub fn billed_by_any_line(&self, usage: &ContainerUsage<'_>, scope: VersionScope<'_>) -> Vec<Interval> {
+        let lines = scope.terms.lines.iter();
+        merged(lines.flat_map(|line| self.billed(usage, scope, line)).collect())
     }
 
     /// Returns the containers that a line bills and that ran within the scope's time, or shortly before it.

@@ -3,7 +3,7 @@
 
 use super::book::scopes;
 use crate::tariff::label_days::LabelDays;
-use crate::tariff::record::{Record, TariffName};
+use crate::tariff::record::{Record, TariffName, accepted_periods};
 use crate::tariff::terms::Terms;
 use billing_terms::Unit;
 use e2l_ledger::proof::Anchor;
@@ -11,16 +11,37 @@ use e2l_usage::{Container, Interval, Life, Watch, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The agreed versions of several tariffs, for finding usage that is billed twice or not at all.
-pub struct Coverage(Vec<(TariffName, Vec<Terms>, LabelDays)>);
+pub struct Coverage(Vec<CoveringTariff>);
+
+struct CoveringTariff {
+    name: TariffName,
+    versions: Vec<Terms>,
+    labels: LabelDays,
+    /// The ascending intervals in which the tariff counts.
+    periods: Vec<Interval>,
+}
 
 impl Coverage {
     /// Collects the agreed versions of these tariffs. A tariff that this release cannot compute covers
     /// nothing.
     pub fn of(records: &[Record], anchor: &Anchor) -> Self {
+        Self::within(records, anchor, |_| vec![Interval::new(i64::MIN, i64::MAX)])
+    }
+
+    /// Like [`of`](Self::of), but each tariff covers only the periods of its accepted statements.
+    pub fn of_accepted(records: &[Record], anchor: &Anchor) -> Self {
+        Self::within(records, anchor, |record| accepted_periods(&record.exchange))
+    }
+
+    fn within(records: &[Record], anchor: &Anchor, periods: fn(&Record) -> Vec<Interval>) -> Self {
         let tariffs = records.iter().map(|record| {
             let versions = record.agreed(u32::MAX).unwrap_or_default();
-            let labels = LabelDays::of(&versions, anchor, u64::MAX);
-            (record.name.clone(), versions, labels)
+            CoveringTariff {
+                name: record.name.clone(),
+                labels: LabelDays::of(&versions, anchor, u64::MAX),
+                periods: periods(record),
+                versions,
+            }
         });
         Self(tariffs.collect())
     }
@@ -32,17 +53,24 @@ impl Coverage {
         watch: &'a Watch,
         time: Interval,
     ) -> impl Iterator<Item = (&'a TariffName, Vec<Interval>)> {
-        self.0.iter().map(move |(name, versions, labels)| {
-            let mut billed = Vec::new();
-            for scope in scopes(versions, time) {
-                let lines = scope.terms.lines.iter().filter(|line| {
-                    line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
-                });
-                let holds = |filter: &e2l_usage::Filter| filter.holds(container, watch);
-                billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
-            }
-            (name, merged(billed))
-        })
+        self.0.iter().map(
+            move |CoveringTariff {
+                      name,
+                      versions,
+                      labels,
+                      periods,
+                  }| {
+                let mut billed = Vec::new();
+                for scope in time.common_with(periods).flat_map(|time| scopes(versions, time)) {
+                    let lines = scope.terms.lines.iter().filter(|line| {
+                        line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
+                    });
+                    let holds = |filter: &e2l_usage::Filter| filter.holds(container, watch);
+                    billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
+                }
+                (name, merged(billed))
+            },
+        )
     }
 
     /// Splits a container's run time within a period by the set of tariffs that bill it. The values are
@@ -81,7 +109,7 @@ impl Coverage {
     /// tariff is paired with the shared selector.
     pub fn with_same_selector<'a>(&'a self, terms: &'a Terms) -> BTreeSet<(&'a TariffName, String)> {
         let mut same = BTreeSet::new();
-        for (name, versions, _) in &self.0 {
+        for CoveringTariff { name, versions, .. } in &self.0 {
             for scope in scopes(versions, Interval::new(terms.from, i64::MAX)) {
                 let both = terms
                     .containers

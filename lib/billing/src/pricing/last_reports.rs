@@ -32,7 +32,8 @@ impl<'a> LastReports<'a> {
         Self { last, newest }
     }
 
-    fn is_waited_for(&self, last: i64) -> bool {
+    /// Returns whether statements wait for a collector, or a witness, whose last report was at `last`.
+    pub fn is_waited_for(&self, last: i64) -> bool {
         self.newest.saturating_sub(last) < DAY
     }
 

@@ -26,8 +26,10 @@ pub fn runs(versions: &[Terms], book: &UsageBook<'_>, time: Interval, previous: 
                 Some(part)
             });
             let runs = Vec::from_iter(runs);
-            let lines = scope.terms.lines.iter().filter(|_| !runs.is_empty());
-            let billed = merged(lines.flat_map(|line| book.billed(usage, scope, line)).collect());
+            if runs.is_empty() {
+                continue;
+            }
+            let billed = book.billed_by_any_line(usage, scope);
             for part in runs {
                 late.extend(part.common_with(&billed).map(|part| LateRun {
                     container: usage.container.id.clone(),

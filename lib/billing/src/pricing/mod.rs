@@ -1,14 +1,22 @@
 //! Prices containers that were already read from the ledger (docs/spec/billing.md, "How a statement follows
 //! from the ledger").
 //!
-//! The [`book`] has the customer's containers, and splits a period among the tariff's versions. [`lines`]
-//! turns each tariff line into a quantity and an amount, and [`allocation`] divides the amounts among
-//! services.
+//! The inputs are the [`evidence`], and nothing here sends a request. The [`book`] has the customer's
+//! containers, and splits a period among the tariff's versions. [`lines`] turns each tariff line into a
+//! quantity and an amount, [`allocation`] divides the amounts among services, and [`statement`] adds them up.
 
 pub mod allocation;
 pub mod book;
+pub mod corrections;
+pub mod cost;
 pub mod coverage;
+pub mod evidence;
+pub mod findings;
 pub mod last_reports;
 pub mod late;
 pub mod lines;
+pub mod preview;
 pub mod reasons;
+pub mod statement;
+pub mod swarm_claims;
+pub mod witnesses;

@@ -12,6 +12,11 @@ use e2l_usage::{DAY, Interval};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// Version of the billing rules by which new statements are computed (docs/spec/billing.md). An issued
+/// statement is recomputed by the version that it names, so every released version stays. Raise it whenever
+/// the same ledger would yield a statement that differs in any byte.
+pub const RULES: u32 = 1;
+
 /// What a customer owes for one period. Numbers are exact, and written as text. The same ledger always yields
 /// the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,7 +46,7 @@ pub struct Statement {
     pub time_zone: Option<(String, String)>,
     /// The ledger height as of which the statement is computed.
     pub height: u64,
-    /// The version of the computation rules: [`RULES`](e2l_usage::RULES).
+    /// The version of the computation rules: [`RULES`].
     pub rules: u32,
     /// The currency code: three capital letters, such as `EUR`.
     pub currency: String,
@@ -288,16 +293,20 @@ impl Statement {
     }
 
     /// Returns the collectors that must still report before the statement can be issued at `now_nano`
-    /// (nanoseconds since the Unix epoch). Returns none once a day has passed since the period's end, because
-    /// by then the silent collectors may be gone for good.
+    /// (nanoseconds since the Unix epoch).
     pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
-        let is_overdue = self
-            .time()
-            .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY);
+        let is_overdue = self.is_overdue(now_nano);
         let awaited = self
             .reporting
             .iter()
             .filter(move |reporting| reporting.is_awaited && !is_overdue);
         awaited.map(|reporting| reporting.collector.as_str())
+    }
+
+    /// Returns whether a day has passed since the period's end. Issuing then waits for nobody, because the
+    /// silent collectors may be gone for good.
+    pub fn is_overdue(&self, now_nano: i64) -> bool {
+        self.time()
+            .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY)
     }
 }

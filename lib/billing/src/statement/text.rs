@@ -1,6 +1,7 @@
 //! Formats a statement for people. The terminal, the bill and the console all show these rows and notes.
 //!
-//! These texts are part of a bill's bytes: changing one needs a new version of the statement file.
+//! These texts are part of the bytes of the newest version of a bill. Before a released version's texts change,
+//! that version gets a copy of them, as `file/v1` has.
 
 use super::{CostGroup, Line, Statement};
 use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
@@ -329,15 +330,26 @@ impl Statement {
         fixed(&number(amount), self.decimals().max(decimals_of(amount)))
     }
 
-    /// Returns the sum of the extra charges that the issuer has added, with the currency; `None` if there are
-    /// none. Credits do not count.
-    pub(crate) fn added_charges(&self) -> Option<String> {
+    /// Returns the sum of the charges that the issuer has added, before tax. Credits do not count.
+    pub fn added_sum(&self) -> String {
         let sum: Exact = self
             .extras
             .iter()
             .map(|extra| number(&extra.amount).max(whole(0)))
             .sum();
-        (sum > whole(0)).then(|| format!("{} {}", self.padded(&exact(&sum)), self.currency))
+        self.padded(&exact(&sum))
+    }
+
+    /// Returns the sum of the lines and corrections, which follow from the ledger, before tax.
+    pub fn proven_sum(&self) -> String {
+        let lines = self.lines.iter().map(|line| &line.amount);
+        let amounts = lines.chain(self.corrections.iter().map(|one| &one.amount));
+        fixed(&amounts.map(|amount| number(amount)).sum(), self.decimals())
+    }
+
+    /// Formats an RFC 3339 time in the tariff's time zone, with the zone's name.
+    pub fn time_in_words(&self, moment: &str) -> String {
+        format!("{} {}", self.local(moment), self.zone())
     }
 
     /// Returns the number of decimals in the statement's amounts.

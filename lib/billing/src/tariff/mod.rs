@@ -4,6 +4,7 @@
 //! into [`Terms`](terms::Terms). Each line of a version has a [`Measure`](measure::Measure) that counts runs
 //! in the line's unit.
 
+pub mod changes;
 pub mod label_days;
 pub mod measure;
 pub mod record;

@@ -1,13 +1,14 @@
 //! The messages on the ledger about one tariff, and the state of its versions and statements.
 
+use super::changes::{Change, changes};
 use super::terms::Terms;
 use crate::statement::Statement;
 use billing_terms::{
-    Exchange, Exclusion, Issued, Message, MessageOrigin, ROLES, StatementState, TariffAction,
+    Exchange, Exclusion, Issued, Message, MessageOrigin, ROLES, StatementState, Tariff, TariffAction,
 };
 use e2l_ledger::{Digest, Domain, LogEntry, Member};
 use e2l_reader::actor_of;
-use e2l_usage::DAY;
+use e2l_usage::{DAY, Interval};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
@@ -85,6 +86,16 @@ pub fn statement_of(deed: &TariffAction) -> Option<u32> {
     }
 }
 
+/// Returns the periods of a tariff's accepted statements, ascending.
+pub fn accepted_periods(exchange: &Exchange) -> Vec<Interval> {
+    let (mut periods, mut since) = (Vec::new(), 0);
+    for state in exchange.statements.iter().filter(|state| !state.is_cancelled) {
+        periods.extend(state.is_accepted.then(|| Interval::new(since, state.until_nano)));
+        since = state.until_nano;
+    }
+    periods
+}
+
 /// Returns whether `wide` excludes every event that `narrow` excludes.
 fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
     let names = [narrow.recorded_by.as_str(), actor_of(&narrow.recorded_by)];
@@ -94,7 +105,10 @@ fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
 impl Record {
     /// Replays the entries of a tariff's log, which is complete up to `height`. Messages that break the rules
     /// are ignored: another version of the contract may have accepted them.
-    pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Self {
+    ///
+    /// # Errors
+    /// This release cannot read a message. It could change any amount, so it must not be skipped.
+    pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Result<Self, String> {
         let mut record = Self {
             name,
             said: Vec::new(),
@@ -102,15 +116,20 @@ impl Record {
             height,
             exclusion_changes: Vec::new(),
         };
-        entries.iter().for_each(|entry| record.push(entry));
-        record
+        for entry in entries {
+            let message = serde_json::from_slice(&entry.value).map_err(|error| {
+                let (name, height) = (&record.name, entry.provenance.height);
+                format!(
+                    "this release cannot read the message about tariff {name} at height {height}: {error}"
+                )
+            })?;
+            record.push(entry, message);
+        }
+        Ok(record)
     }
 
-    fn push(&mut self, entry: &LogEntry) {
+    fn push(&mut self, entry: &LogEntry, message: Message) {
         let place = &entry.provenance;
-        let Ok(message) = serde_json::from_slice::<Message>(&entry.value) else {
-            return;
-        };
         let block = MessageOrigin {
             digest: Domain::Value.hash(&entry.value).0,
             height: place.height,
@@ -180,7 +199,7 @@ impl Record {
 
     /// Returns whether the customer has accepted a statement. An accepted statement cannot be cancelled, so
     /// we no longer check the rules, height and time that its issuer chose.
-    pub(crate) fn is_accepted(&self, number: u32) -> bool {
+    pub fn is_accepted(&self, number: u32) -> bool {
         self.state(number).is_some_and(|state| state.is_accepted)
     }
 
@@ -221,6 +240,30 @@ impl Record {
             .into_iter()
             .map(|terms| Ok(Terms { until, ..terms? }))
             .collect()
+    }
+
+    /// Returns the most recently proposed version.
+    pub fn newest_version(&self) -> Option<&Tariff> {
+        self.proposed().next_back()
+    }
+
+    /// Lists what the newest version changes, compared with the agreed version before it, or else with the
+    /// proposal before it. Returns that version's number too. `None` for a first version.
+    pub fn newest_changes(&self) -> Option<(u32, Vec<Change>)> {
+        let mut earlier = self.proposed().zip(&self.exchange.versions).collect::<Vec<_>>();
+        let (newest, _) = earlier.pop()?;
+        let (before, _) = earlier
+            .iter()
+            .rfind(|(_, state)| state.is_agreed)
+            .or(earlier.last())?;
+        Some((before.version, changes(before, newest)))
+    }
+
+    fn proposed(&self) -> impl DoubleEndedIterator<Item = &Tariff> {
+        self.said.iter().filter_map(|message| match &message.deed {
+            TariffAction::Propose(tariff) => Some(tariff.as_ref()),
+            _ => None,
+        })
     }
 
     /// Returns the numbers of the earlier statements that were not cancelled when statement `number` was

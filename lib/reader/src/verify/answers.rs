@@ -4,7 +4,7 @@ use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
 use crate::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use bytes::Bytes;
-use e2l_ledger::proof::Anchor;
+use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeader, LogPageProof};
 use e2l_ledger::{Canonical, Digest, Member, StateKey};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -31,6 +31,42 @@ impl Answers {
     pub fn write(&self) -> Vec<u8> {
         // Writing to memory cannot fail.
         borsh::to_vec(self).unwrap_or_default()
+    }
+
+    /// Verifies every answer, whether or not a read will ask for it. `anchor` learns the configuration
+    /// changes. Returns the oldest block that a page is proven at: the answers show the ledger up to it.
+    ///
+    /// # Errors
+    /// An answer is malformed, is not proven, or is filed under the wrong request. Or there is no page.
+    pub fn verify(&self, anchor: &Anchor) -> Result<FinalHeader, Unproven> {
+        let own = anchor.afresh();
+        for (after, changes) in &self.changes {
+            for change in changes {
+                let known = own.count();
+                own.learn(&ConfigChange::decode(change)?)?;
+                if *after != 0 || own.count() == known {
+                    return Err(Unproven::OtherSubject(
+                        "a change of the configuration out of order".to_owned(),
+                    ));
+                }
+            }
+        }
+        anchor.learn_all(&own);
+        let mut oldest: Option<FinalHeader> = None;
+        for ((chaincode, log, from), page) in &self.pages {
+            let proof = LogPageProof::decode(page)?;
+            let block = proof.verify(anchor)?.block;
+            if (&proof.chaincode, &proof.log, &proof.from) != (chaincode, log, from) {
+                return Err(Unproven::OtherSubject(format!(
+                    "entries from {} of another list",
+                    proof.from
+                )));
+            }
+            oldest = oldest
+                .filter(|oldest| oldest.header.height <= block.header.height)
+                .or(Some(block));
+        }
+        oldest.ok_or_else(|| Unproven::Missing("any block".to_owned()))
     }
 }
 
@@ -73,11 +109,6 @@ impl<S> RecordingSource<S> {
     /// Drops the recorded pages of one log, so that it is fetched again. Use it when the log may have grown.
     pub fn forget(&self, log: &[u8]) {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
-    }
-
-    /// Drops the recorded pages of all logs.
-    pub fn forget_all(&self) {
-        self.change(|kept| kept.pages.clear());
     }
 
     /// Returns the recorded pages, and the configuration changes that `anchor` has verified. The changes that

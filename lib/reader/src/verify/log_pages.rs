@@ -113,7 +113,7 @@ impl<'a, S: Source> LogPages<'a, S> {
 }
 
 /// Appends entry digests to a [`LogHead`]. This is a separate, non-generic function for speed: generic code
-/// is compiled in the calling crate, and `e2l-cli` is compiled without optimisation.
+/// is compiled in the calling crate, and `e2l-cli` is less optimised.
 fn append(head: &mut LogHead, entries: &[Digest]) {
     for entry in entries {
         head.append(*entry);

@@ -18,10 +18,6 @@ use futures::lock::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
-/// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports
-/// state their version, and a release refuses versions that it does not know. Raise it whenever the same
-/// ledger would yield different rows, or a statement that differs in any byte.
-pub const RULES: u32 = 1;
 /// The default name of the events contract.
 pub const EVENTS_CONTRACT: &str = "eventdb";
 
@@ -159,6 +155,8 @@ pub struct Gatherer<'a, S> {
     pub(super) up_to: Option<u64>,
     /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
     closed_nano: i64,
+    /// Index entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
+    pub(super) listed_nano: i64,
     pub(super) excluded: Vec<Excluded>,
     /// The memory that the current question holds, counted against the read limit.
     pub(super) memory: MemoryUse,
@@ -190,6 +188,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             shelf,
             up_to: None,
             closed_nano: i64::MAX,
+            listed_nano: i64::MAX,
             excluded: Vec::new(),
             memory: verifier.memory(),
             progress,
@@ -212,6 +211,12 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// whose filter has an index ([`Filter::lists`]).
     pub fn closed_at(self, closed_nano: i64) -> Self {
         Self { closed_nano, ..self }
+    }
+
+    /// Leaves out the containers that an index first lists after `listed_nano` (nanoseconds since the Unix
+    /// epoch). The later events of the other containers are still read.
+    pub fn listed_by(self, listed_nano: i64) -> Self {
+        Self { listed_nano, ..self }
     }
 
     /// Returns whether an entry is within the limits set by `up_to` and `closed_at`.

@@ -59,6 +59,8 @@ impl<S: Source> Gatherer<'_, S> {
     /// first such entry, which is found by binary search, and the entries.
     async fn filed_since(&self, log: Vec<u8>, since_nano: i64) -> Result<(u64, Vec<LogEntry>), S::Error> {
         let is_older = |entry: &LogEntry| entry.provenance.block_time_nano < since_nano;
+        let is_wanted =
+            |entry: &LogEntry| self.is_visible(entry) && entry.provenance.block_time_nano <= self.listed_nano;
         let page = self
             .verifier
             .first_of_log(self.chaincode, &log, FIRST_PAGE)
@@ -87,7 +89,7 @@ impl<S: Source> Gatherer<'_, S> {
         }
         while let next = first + entries.len() as u64
             && next < length
-            && entries.last().is_none_or(|last| self.is_visible(last))
+            && entries.last().is_none_or(is_wanted)
         {
             entries.extend(
                 self.verifier
@@ -95,7 +97,7 @@ impl<S: Source> Gatherer<'_, S> {
                     .await?,
             );
         }
-        entries.retain(|entry| self.is_visible(entry));
+        entries.retain(is_wanted);
         Ok((first, entries))
     }
 }

@@ -12,8 +12,8 @@ use e2l_reader::{Source, Unproven};
 use futures::future::join_all;
 use std::ops::Range;
 
-// A statement file holds exactly the pages that this code requests. So changing these page sizes needs a new
-// version of the `RULES`.
+// Statement files and exports hold exactly the pages that this code requests. So changing these page sizes
+// needs a new version of the rules of both.
 /// The number of entries in a history's first page. Most histories are shorter.
 const FIRST_PAGE: u64 = 33;
 /// Maximum number of entries in each following page.

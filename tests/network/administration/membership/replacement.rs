@@ -113,6 +113,24 @@ impl StalePeer {
     }
 }
 
+/// The halted peer's state would verify, but it lacks what the others have recorded since.
+fn readers_pass_over_the_halted_peer(network: &mut Network) {
+    record(network, 1, "eventdb", event("web", "unpause"));
+    assert_eq!(network.events(VICTIM).len(), 3);
+    let history = ["history", &e2l_tests::made_up_id("web")];
+    assert!(network.run(VICTIM, &history).contains("unpause"));
+    for actor in ["provider", "developer"] {
+        network.stop_peer(actor);
+    }
+    let alone = network.e2l(VICTIM, &history);
+    let text = e2l_tests::said(&alone);
+    assert!(!alone.status.success() && text.contains("has halted"), "{text}");
+    for actor in ["provider", "developer"] {
+        network.start_peer(actor);
+    }
+    network.wait_for_leader();
+}
+
 fn stop_when_sealed(network: &mut Network) {
     let height = network.view("provider").unwrap().final_height;
     for actor in Network::actors() {
@@ -142,7 +160,7 @@ fn a_peer_that_has_lost_its_raft_log_is_replaced() {
     peer.network.stop_peer(VICTIM);
     peer.halts(NO_LOG);
     assert_eq!(status(&peer.network, VICTIM)["actor"], VICTIM);
-    assert_eq!(peer.network.events(VICTIM).len(), 2, "it serves what it has");
+    readers_pass_over_the_halted_peer(&mut peer.network);
     peer.replace_and_check();
 }
 

@@ -2,10 +2,10 @@
 
 use super::padded::say;
 use super::{Office, PROJECT, TARIFF};
+use e2l_billing::RULES;
 use e2l_ledger::Role;
 use e2l_tests::Members;
 use e2l_tests::Scenario;
-use e2l_usage::RULES;
 use serde_json::{Value, json};
 
 /// The provider issues a statement up to now, with a made-up total.

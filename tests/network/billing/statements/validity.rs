@@ -3,11 +3,11 @@
 use super::{Office, PROJECT, TARIFF};
 use e2l_event::{Event, Facts, Resources};
 use e2l_tests::Scenario;
-use e2l_tests::{Members, Network, TestCollector, binary, said};
+use e2l_tests::{Members, Network, binary, said};
 use std::process::Command;
 
 /// The exit code of a command, and its words.
-fn outcome(command: &mut Command) -> (i32, String) {
+pub fn outcome(command: &mut Command) -> (i32, String) {
     let output = command.output().unwrap();
     (
         output.status.code().unwrap(),
@@ -16,12 +16,12 @@ fn outcome(command: &mut Command) -> (i32, String) {
 }
 
 #[track_caller]
-fn expect(command: &mut Command, code: i32, words: &str) {
+pub fn expect(command: &mut Command, code: i32, words: &str) {
     let (found, text) = outcome(command);
     assert!(found == code && text.contains(words), "exit code {found}, {text}");
 }
 
-fn path(network: &Network, name: &str) -> String {
+pub fn path(network: &Network, name: &str) -> String {
     network.root().join(name).display().to_string()
 }
 
@@ -74,7 +74,7 @@ fn a_ledger_with_an_invented_customer_is_not_the_customers() {
     );
     expect(
         &mut verify(real, "developer", &["--checkpoint", &checkpoint]),
-        0,
+        3,
         "by the peers of",
     );
     expect(
@@ -91,84 +91,6 @@ fn a_ledger_with_an_invented_customer_is_not_the_customers() {
         &mut real.e2l_command("user", &["verify", &path(made_up, "bill.json")]),
         1,
         "of another network",
-    );
-}
-
-#[test]
-fn a_statement_that_only_its_issuers_peer_has_signed_is_not_proven() {
-    let mut network = Network::builder().founders(1).create();
-    network.start_peer("provider");
-    let user = path(&network, "user");
-    let e2l = |arguments: &[&str]| {
-        let mut command = Command::new(binary("e2l"));
-        command.args(arguments);
-        command
-    };
-    let prepare = [
-        "network",
-        "prepare",
-        &user,
-        "--genesis",
-        &path(&network, "genesis.json"),
-        "--actor",
-        "user",
-    ];
-    expect(&mut e2l(&prepare), 0, "user.actor.json");
-    network.run("provider", &["peer", "join", &format!("{user}/user.actor.json")]);
-    let profile = format!("{user}/actors/user/admin/profile.toml");
-    network.run("provider", &["chaincode", "propose", "billing"]);
-    let tariff = path(&network, "tariff.toml");
-    std::fs::write(&tariff, TARIFF).unwrap();
-    network.run("provider", &["tariff", "propose", &tariff]);
-    expect(
-        &mut e2l(&["--profile", &profile, "tariff", "agree", "provider/shop"]),
-        0,
-        "agreed",
-    );
-    let bill = path(&network, "bill.json");
-    network.run(
-        "provider",
-        &["statement", "issue", "--month", "2026-11", "--out", &bill],
-    );
-    expect(
-        &mut e2l(&["verify", &bill, "--genesis", &path(&network, "genesis.json")]),
-        3,
-        "NOT proven: only provider",
-    );
-}
-
-#[test]
-fn a_witnesss_contradiction_is_shown_and_stops_the_acceptance() {
-    let scenario = Scenario::start();
-    let members = Members::of(&scenario.network).unwrap();
-    let mut witness = TestCollector::issued(&scenario.network, &members, "user", "witness").unwrap();
-    scenario
-        .runtime
-        .block_on(witness.submit(scenario.life("web", 400, 398, &[PROJECT])))
-        .unwrap();
-    let office = Office::set(&[scenario.life("web", 400, 364, &[PROJECT])], scenario);
-    office.agree_on(&TARIFF.replace("late_days", "witnesses = [\"user\"]\nlate_days"));
-    let (network, bill) = (&office.0.network, path(&office.0.network, "bill.json"));
-    office.does("provider", &["statement", "issue", "--out", &bill]);
-    let contradiction = "the witness user/witness has recorded 34 s of web differently";
-    expect(
-        &mut network.e2l_command("user", &["statement", "show", "provider/shop/1"]),
-        0,
-        contradiction,
-    );
-    expect(
-        &mut network.e2l_command("user", &["verify", &bill]),
-        0,
-        "valid, but CONTRADICTED",
-    );
-    expect(
-        &mut network.e2l_command("user", &["statement", "accept", "provider/shop/1"]),
-        1,
-        contradiction,
-    );
-    office.does(
-        "user",
-        &["statement", "accept", "provider/shop/1", "--allow=contradicted"],
     );
 }
 
@@ -344,9 +266,10 @@ fn an_invoice_to_which_its_addressee_has_not_agreed_says_so() {
         "provider",
         &["statement", "issue", "--add", "Support=500", "--out", bill],
     );
-    let verdict = office.does("user", &["verify", bill]);
+    let (code, verdict) = outcome(&mut office.0.network.e2l_command("user", &["verify", bill]));
+    assert_eq!(code, 3, "{verdict}");
     for part in [
-        "valid, but NO CUSTOMER",
+        "NO CUSTOMER",
         "500.00 EUR before tax are NOT PROVEN",
         "NOT FOR YOU",
     ] {

@@ -81,11 +81,11 @@ fn with_bill(demo: &Started, bill: &SampleBill) -> [Suggestion; 3] {
     );
     [
         (
-            "See last month's bill",
-            vec![format!("{e2l} statement show {STATEMENT}{network}")],
+            "See the runs behind the disputed line of last month's bill",
+            vec![format!("{e2l} statement show {STATEMENT} --line 4{network}")],
         ),
         (
-            "Verify it offline, as the customer would",
+            "Verify that bill offline, as the customer would",
             vec![format!("{e2l} verify {file}{network}")],
         ),
         (

@@ -4,9 +4,8 @@
 //! A separate collector records the shop's containers. Every other step runs an ordinary `e2l` command as one
 //! actor.
 
-use crate::commands::billing::biller;
+use crate::commands::billing::live_reader;
 use crate::commands::demo::run_as;
-use crate::commands::statement::bill_html;
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::session::Session;
@@ -85,7 +84,7 @@ impl Sample<'_> {
 
     /// Waits until the sample's collector has sent a heartbeat after `since_nano`. Then runs the billing
     /// commands (propose, agree, issue, dispute), except those that an earlier run of the demo has completed.
-    /// Finally writes the bill and `verify.html` into the network's directory.
+    /// The bill as it was issued and `verify.html` are written into the network's directory.
     ///
     /// # Errors
     /// The collector does not report in time, or a step fails.
@@ -98,7 +97,11 @@ impl Sample<'_> {
         let steps: [(_, &[&str], _); 4] = [
             (ISSUER, &["tariff", "propose"], Some(file("sample.toml"))),
             (CUSTOMER, &["tariff", "agree", &tariff], None),
-            (ISSUER, &["statement", "issue", &tariff, "--month", &month], None),
+            (
+                ISSUER,
+                &["statement", "issue", &tariff, "--month", &month, "--out"],
+                Some(file("bill.html")),
+            ),
             (
                 CUSTOMER,
                 &[
@@ -120,10 +123,14 @@ impl Sample<'_> {
             self.run(actor, arguments, path).await?;
         }
         wait_for_all(session.client()).await?;
-        let name = STATEMENT
-            .parse()
-            .map_err(|why| CliError::usage(why, "report this as a defect"))?;
-        replace_file(&file("bill.html"), bill_html(session, &name).await?.as_bytes())?;
+        if !file("bill.html").exists() {
+            self.run(
+                ISSUER,
+                &["statement", "show", STATEMENT, "--out"],
+                Some(file("bill.html")),
+            )
+            .await?;
+        }
         let total = record(session)
             .await?
             .and_then(|record| Some(record.issued(1)?.0.total.clone()));
@@ -151,7 +158,7 @@ async fn record(session: &Session) -> CliResult<Option<Record>> {
         issuer: ISSUER.to_owned(),
         name: NAME.to_owned(),
     };
-    match biller(session)?.of(&name).record().await {
+    match live_reader(session)?.of(&name).record().await {
         Err(BillingError::Tariff { .. }) => Ok(None),
         record => Ok(Some(record?)),
     }

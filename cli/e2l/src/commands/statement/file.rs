@@ -1,27 +1,42 @@
 //! The files that a statement is written to.
 
-use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
+use e2l_billing::StatementFile;
 use e2l_billing::focus::{self, Status};
-use e2l_billing::{Record, Statement, StatementFile};
+use e2l_client::LedgerClient;
+use e2l_query::{CheckedStatement, Reader};
 use e2l_reader::{RecordingSource, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// A client that keeps every proof that it receives, for the statement's file.
-pub(super) type Source = RecordingSource<e2l_client::LedgerClient>;
+/// Reads from peers, and keeps every proof for a statement's file. It knows only the genesis at first, like
+/// the person who will verify that file.
+pub(super) struct FileReader<'a> {
+    verifier: Verifier<RecordingSource<LedgerClient>>,
+    session: &'a Session,
+}
 
-/// Creates a verifier that keeps the proofs it receives. It knows only the genesis at first, like the person
-/// who will verify the statement's file.
-pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
-    let anchor = session.fresh_anchor();
-    session.since_checkpoint(Verifier::new(
-        RecordingSource::new(session.client().clone()),
-        anchor,
-    ))
+impl<'a> FileReader<'a> {
+    pub fn new(session: &'a Session) -> CliResult<Self> {
+        let verifier = Verifier::new(
+            RecordingSource::new(session.client().clone()),
+            session.fresh_anchor(),
+        );
+        let verifier = session.since_checkpoint(verifier)?;
+        Ok(Self { verifier, session })
+    }
+
+    pub fn reader(&self) -> Reader<'_, RecordingSource<LedgerClient>> {
+        Reader {
+            verifier: &self.verifier,
+            cache: None,
+            recorded_by: None,
+            viewer: self.session.actor(),
+        }
+    }
 }
 
 /// The file that `--out` names for a statement. Its extension selects the format.
@@ -52,24 +67,23 @@ impl FromStr for OutFile {
 }
 
 impl OutFile {
-    /// Writes a statement, with the proofs that `verifier` has kept while the statement was computed. Returns
+    /// Writes a statement, with the proofs that `source` has kept while the statement was checked. Returns
     /// a message for the user.
     ///
     /// # Errors
     /// The file cannot be written, or the proofs are too large for a file.
     pub(super) async fn write(
         &self,
-        session: &Session,
-        verifier: &Verifier<Source>,
-        (record, statement): (&Record, &Statement),
+        source: &FileReader<'_>,
+        checked: &CheckedStatement,
     ) -> CliResult<String> {
+        let CheckedStatement {
+            record, statement, ..
+        } = checked;
         let (path, bytes) = match self {
-            Self::Json(path) => (
-                path,
-                write_json(&with_proofs(verifier, (record, statement)).await?, path)?,
-            ),
+            Self::Json(path) => (path, write_json(&source.reader().file(checked).await?, path)?),
             Self::Html(path) => {
-                let html = with_proofs(verifier, (record, statement)).await?.to_html(record);
+                let html = checked.to_html(&source.reader().file(checked).await?);
                 replace_file(path, html.as_bytes())?;
                 (path, html.len())
             }
@@ -79,7 +93,7 @@ impl OutFile {
                     Some(state) if state.is_cancelled => Status::Cancelled,
                     Some(_) => Status::Issued,
                 };
-                let rows = focus::rows(statement, status, statement.issuer == caller(session));
+                let rows = focus::rows(statement, status, statement.issuer == source.session.actor());
                 let rows = String::from_iter(rows.iter().map(|row| csv_row(&focus::COLUMNS, row)));
                 replace_file(path, (csv_header(&focus::COLUMNS) + &rows).as_bytes())?;
                 return Ok(format!("the statement is in {}", path.display()));
@@ -91,31 +105,6 @@ impl OutFile {
             bytes / 1000
         ))
     }
-}
-
-/// Bundles a statement with all the proofs that it was computed from.
-///
-/// # Errors
-/// The proofs are too large for a file, or no peer proves an agreement.
-pub(super) async fn with_proofs(
-    verifier: &Verifier<Source>,
-    (record, statement): (&Record, &Statement),
-) -> CliResult<StatementFile> {
-    let mut receipts = Vec::new();
-    for agreement in record.agreements(statement.number) {
-        receipts.push(verifier.receipt(&agreement.transaction).await?.0);
-    }
-    let file = StatementFile::new(
-        statement.clone(),
-        &verifier.source().answers(verifier.anchor()),
-        &receipts,
-    );
-    file.map_err(|bytes| {
-        CliError::refused(
-            format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
-            "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`",
-        )
-    })
 }
 
 /// Writes a statement with its proofs as JSON. Returns the file's size in bytes.

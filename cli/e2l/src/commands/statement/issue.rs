@@ -1,17 +1,18 @@
 //! `e2l statement draft` and `issue`.
 
-use super::checks::{check_as_issued, check_excluded, warn_of_unconfirmed, warn_of_unexcluded};
-use super::file::{OutFile, Source, reader};
-use super::{StatementName, show};
+use super::file::{FileReader, OutFile};
+use super::{show, verdict};
 use crate::commands::billing::{EndArgs, TariffArgs, caller, only, send_message};
 use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
+use crate::output::quoted;
 use crate::session::Session;
 use crate::unix_now_nano;
+use crate::values::overrides::Override;
 use e2l_billing::contract::{Extra, TariffAction, logs};
-use e2l_billing::{Biller, BillingError, Draft, Record, Statement};
-use e2l_reader::Verifier;
-use e2l_usage::EVENTS_CONTRACT;
+use e2l_billing::{Draft, Pricing, Statement};
+use e2l_query::{CheckedStatement, ReasonKind};
+use e2l_reader::Unproven;
 
 /// Arguments of `e2l statement draft` and `issue`.
 #[derive(Debug, Clone, clap::Args)]
@@ -65,40 +66,70 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
             "see what it would be with `e2l statement draft`",
         ));
     }
-    let verifier = reader(session)?;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name);
-    let record = biller.record().await?;
-    let draft = Draft {
-        until: args.end.of(&record)?,
-        height: record.height,
-        extras: args.add.clone(),
-    };
-    let statement = biller.draft(&record, &draft).await?;
+    let source = FileReader::new(session)?;
+    let record = source.reader().fetcher(&name).record().await?;
+    let draft = Draft::new(&record, args.end.of(&record)?, args.add.clone());
+    let draft = source.reader().draft(record, &draft).await?;
+    let pricing = Pricing::of(&draft.evidence);
     if purpose == Purpose::Issue {
-        check_reported(&record, &statement)?;
-        check_excluded(session, &record, &statement)?;
-        check_statement(session, &record, &statement).await?;
-        return issue(session, &verifier, (&record, &statement), args.out.as_ref()).await;
+        check_reported(&draft.statement, &pricing)?;
+        check_excluded(session, &draft)?;
     }
-    if let Some(out) = &args.out {
-        session.note(&out.write(session, &verifier, (&record, &statement)).await?);
+    check_statement(session, &name, &pricing).await?;
+    drop(pricing);
+    // Write the file before issuing too, so that nothing is issued if the file cannot be written.
+    let mut written = write(args, &source, &draft).await?;
+    let checked = match purpose {
+        Purpose::Draft => draft,
+        Purpose::Issue => {
+            let (source, issued) = issue(session, source, draft, args.out.is_some()).await?;
+            written = write(args, &source, &issued).await?;
+            issued
+        }
+    };
+    written.iter().for_each(|note| session.note(note));
+    let printed = show::statement(session, &checked);
+    if checked.verdict.is_false() {
+        let name = checked.statement.name();
+        return Err(CliError::refused(
+            verdict::in_words(&checked.verdict, &name),
+            format!(
+                "a collector has reported just now: run `e2l statement cancel {name}`, and issue it again"
+            ),
+        ));
     }
-    show::statement(session, &statement, None)?;
-    check_statement(session, &record, &statement).await?;
-    warn_of_unexcluded(session, &record, &statement);
-    warn_of_unconfirmed(session, &record, &statement).await.map(drop)
+    // The statement's own notes have its contradictions.
+    let is_news = |kind| ![ReasonKind::Draft, ReasonKind::Contradicted].contains(&kind);
+    for reason in checked.verdict.objections().filter(|reason| is_news(reason.code)) {
+        session.warn(&format!("its customer will be told: {}", quoted(&reason.text)));
+    }
+    printed
 }
 
-/// Checks that all collectors for which the statement must wait have reported up to the end of its period.
-fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
-    let awaited = Vec::from_iter(statement.awaited_at(unix_now_nano()));
+/// Writes the file that `--out` names, if any. Returns a message for the user.
+async fn write(
+    args: &DraftArgs,
+    source: &FileReader<'_>,
+    checked: &CheckedStatement,
+) -> CliResult<Option<String>> {
+    match &args.out {
+        Some(out) => out.write(source, checked).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Checks that all collectors and witnesses for which the statement must wait have reported up to the end of
+/// its period.
+fn check_reported(statement: &Statement, pricing: &Pricing<'_>) -> CliResult<()> {
+    let awaited = pricing.awaited(statement, unix_now_nano());
     if awaited.is_empty() {
         return Ok(());
     }
     Err(CliError::refused(
         format!(
-            "{} cannot be issued up to {}: {} has not reported so far",
-            record.name,
+            "{}/{} cannot be issued up to {}: {} has not reported so far",
+            statement.issuer,
+            statement.tariff,
             statement.until,
             awaited.join(", ")
         ),
@@ -107,51 +138,70 @@ fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
     ))
 }
 
-/// Puts a statement on the ledger, and then recomputes and checks it as its customer will.
-async fn issue(
-    session: &Session,
-    verifier: &Verifier<Source>,
-    (record, statement): (&Record, &Statement),
-    out: Option<&OutFile>,
-) -> CliResult<()> {
-    let name = StatementName {
-        tariff: record.name.clone(),
-        number: statement.number,
-    };
-    if let Some(out) = out {
-        // Write the file before issuing, so that nothing is issued if the file cannot be written.
-        out.write(session, verifier, (record, statement)).await?;
+/// Refuses a statement that ignores the issuer's own exclusions, unless `--allow unexcluded` is given.
+fn check_excluded(session: &Session, draft: &CheckedStatement) -> CliResult<()> {
+    let unapplied = draft
+        .record
+        .unapplied_exclusions(session.actor(), &draft.statement);
+    if unapplied.is_empty() || session.allows(Override::Unexcluded) {
+        return Ok(());
     }
+    let events = Vec::from_iter(unapplied.iter().map(ToString::to_string)).join(" and ");
+    Err(CliError::refused(
+        format!(
+            "NOT EXCLUDED: this statement counts the events of {events}, which you have asked to exclude; nothing was sent"
+        ),
+        "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow unexcluded",
+    ))
+}
+
+/// Puts a statement on the ledger, and checks it as its customer will. Returns it with the reader that has
+/// its proofs.
+async fn issue<'a>(
+    session: &'a Session,
+    mut source: FileReader<'a>,
+    draft: CheckedStatement,
+    needs_proofs: bool,
+) -> CliResult<(FileReader<'a>, CheckedStatement)> {
+    let CheckedStatement {
+        record,
+        evidence,
+        statement,
+        ..
+    } = draft;
+    let name = record.name;
     let issued = statement
         .issued()
         .ok_or_else(|| CliError::usage("the statement bills no time", "name a later end with --until"))?;
-    let block = send_message(session, &name.tariff, TariffAction::Issue(issued))
+    let height = send_message(session, &name, TariffAction::Issue(issued))
         .await?
-        .block;
-    // Drop the kept proofs that are now out of date. The file must also prove that the statement was issued,
-    // and must cover any blocks that were added since the draft.
-    verifier
-        .source()
-        .forget(&logs::exchange(&name.tariff.issuer, &name.tariff.name));
-    if block.header.height > statement.height + 1 {
-        verifier.source().forget_all();
+        .block
+        .header
+        .height;
+    // The draft's proofs show the ledger up to the block before the issue, unless other blocks came between.
+    let is_current = height == statement.height + 1;
+    match is_current {
+        true => source
+            .reader()
+            .verifier
+            .source()
+            .forget(&logs::exchange(&name.issuer, &name.name)),
+        false => source = FileReader::new(session)?,
     }
-    let biller = Biller::new(verifier, EVENTS_CONTRACT, name.tariff.clone());
-    let record = biller.record().await?;
-    let again = biller
-        .again(&record, name.number)
-        .await
-        .map_err(|error| match error {
-            BillingError::Invalid(why) => CliError::refused(
-                format!("{why}: a collector has reported just now"),
-                format!("it is on the ledger: run `e2l statement cancel {name}`, and issue it again"),
-            ),
-            error => error.into(),
-        })?;
-    // Write the file first, because printing fails if the reader of standard output has gone.
-    if let Some(out) = out {
-        session.note(&out.write(session, verifier, (&record, &again)).await?);
-    }
-    show::statement(session, &again, Some(&record))?;
-    check_as_issued(&name, &(record, again))
+    let reader = source.reader();
+    let checked = if needs_proofs && !is_current {
+        drop(evidence);
+        reader.check(&name, statement.number).await?
+    } else {
+        let record = reader.fetcher(&name).record().await?;
+        if record.height < height {
+            return Err(Unproven::Older {
+                shown: record.height,
+                newest: height,
+            }
+            .into());
+        }
+        reader.judge(record, evidence, height - 1).await?
+    };
+    Ok((source, checked))
 }

@@ -1,6 +1,6 @@
 //! `e2l statement list`.
 
-use crate::commands::billing::{ScopeArgs, biller, tariff_names, unagreed};
+use crate::commands::billing::{ScopeArgs, live_reader, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, stamp};
 use crate::session::Session;
@@ -20,7 +20,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
         if unagreed(session, &name).await?.is_some() {
             continue;
         }
-        let record = biller(session)?.of(&name).record().await?;
+        let record = live_reader(session)?.of(&name).record().await?;
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;

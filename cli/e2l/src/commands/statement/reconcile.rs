@@ -2,18 +2,19 @@
 
 use super::StatementName;
 use super::bill_file::{BillFile, FormatArgs};
-use super::file::{OutFile, reader, with_proofs, write_json};
+use super::file::{FileReader, OutFile, write_json};
 use super::show::event_objects;
+use super::verdict::refuse_false;
 use crate::commands::billing::{DATA_DECIMALS, EndArgs, TariffArgs};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_id, stamp};
 use crate::session::{Session, say_wrapped};
 use crate::unix_now_nano;
 use e2l_billing::{
-    Biller, Comparison, Difference, Draft, Exact, Precision, Record, Statement, exact, parse_exact,
+    Comparison, Difference, Draft, Exact, Precision, Pricing, Record, Statement, exact, parse_exact,
     reconcile, shortened,
 };
-use e2l_usage::EVENTS_CONTRACT;
+use e2l_query::CheckedStatement;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -65,33 +66,26 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
         Some(statement) => statement.tariff.clone(),
         None => args.tariff.find(session).await?,
     };
-    let verifier = reader(session)?;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name);
-    let record = biller.record().await?;
-    let statement = match &args.statement {
-        Some(statement) => biller.again(&record, statement.number).await?,
+    let source = FileReader::new(session)?;
+    let reader = source.reader();
+    let checked = match &args.statement {
+        Some(statement) => reader.check(&name, statement.number).await?,
         None => {
-            let draft = Draft {
-                until: args.end.of(&record)?,
-                height: record.height,
-                extras: Vec::new(),
-            };
-            biller.draft(&record, &draft).await?
+            let record = reader.fetcher(&name).record().await?;
+            let draft = Draft::new(&record, args.end.of(&record)?, Vec::new());
+            reader.draft(record, &draft).await?
         }
     };
-    check_comparable(args, &file, (&record, &statement))?;
-    let comparison = reconcile(
-        &statement,
-        &biller.runs_of(&record, &statement).await?,
-        &file.bill,
-    );
+    let CheckedStatement {
+        record, statement, ..
+    } = &checked;
+    check_comparable(args, &file, (record, statement))?;
+    refuse_false(&checked.verdict, &statement.name())?;
+    let comparison = reconcile(statement, &Pricing::of(&checked.evidence).runs(), &file.bill);
     if let Some(path) = &args.out {
-        write_json(
-            &with_proofs(&verifier, (&record, &statement))
-                .await?
-                .with_bill(file.bill.clone()),
-            path,
-        )?;
+        let mut proven = reader.file(&checked).await?;
+        proven.bill = Some(file.bill.clone());
+        write_json(&proven, path)?;
         session.note(&format!(
             "{} has the differences with their proofs",
             path.display()
@@ -101,8 +95,8 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
     if record.cancelled(statement.number).is_some() {
         session.note("this statement was cancelled by its issuer");
     }
-    extras_note(&statement).iter().for_each(|note| session.note(note));
-    unread(&file, &statement)
+    extras_note(statement).iter().for_each(|note| session.note(note));
+    unread(&file, statement)
         .iter()
         .for_each(|warning| session.warn(warning));
     for tax in &comparison.missing_taxes {

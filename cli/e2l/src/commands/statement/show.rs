@@ -8,7 +8,8 @@ use crate::output::{
     span, stamp,
 };
 use crate::session::Session;
-use e2l_billing::{Record, RunPart, Statement, deed_in_words, shortened};
+use e2l_billing::{RunPart, Statement, deed_in_words, shortened};
+use e2l_query::CheckedStatement;
 use e2l_reader::rfc3339;
 use e2l_usage::EventRef;
 use serde_json::{Value, json};
@@ -18,13 +19,12 @@ use std::time::Duration;
 /// Decimals of a quantity in a table.
 const DECIMALS: u8 = 6;
 
-/// Prints a statement with its state, and the issuer's and customer's messages about it.
-pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) -> CliResult<()> {
-    let mut out = std::io::stdout().lock();
-    let said = record
-        .into_iter()
-        .flat_map(|record| record.messages_about(shown.number));
-    let state = record.and_then(|record| record.state_of(shown.number));
+/// Prints a statement with its state, and the issuer's and customer's messages about it. The JSON also has
+/// the verdict.
+pub fn statement(session: &Session, checked: &CheckedStatement) -> CliResult<()> {
+    let (mut out, shown) = (std::io::stdout().lock(), &checked.statement);
+    let said = checked.record.messages_about(shown.number);
+    let state = checked.record.state_of(shown.number);
     let state = state.map_or_else(|| "draft".to_owned(), |state| state.to_string());
     if session.format() != Format::Table {
         let said = said.map(|said| {
@@ -33,7 +33,10 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
                 "tx_id": said.transaction, "said": said.deed,
             })
         });
-        let object = json!({ "statement": shown, "state": state, "said": said.collect::<Vec<_>>() });
+        let mut object = json!(checked.verdict);
+        object["statement"] = json!(shown);
+        object["state"] = state.into();
+        object["said"] = said.collect();
         writeln!(out, "{}", sanitise_json(&object.to_string()))?;
         return Ok(());
     }

@@ -1,13 +1,13 @@
 //! `e2l tariff coverage`, and the warnings about what a tariff bills twice or not at all.
 
-use crate::commands::billing::{biller, caller, coverage};
+use crate::commands::billing::{caller, coverage, live_reader};
 use crate::commands::usage::{PeriodArgs, clock, gather};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, sanitise, stamp};
 use crate::reading::history::Reader;
 use crate::session::Session;
 use crate::unix_now_nano;
-use e2l_billing::{Findings, Record, Statement, TariffName, Terms};
+use e2l_billing::{Findings, Pricing, TariffName, Terms};
 use e2l_usage::{EVENTS_CONTRACT, Question};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -112,10 +112,12 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
 pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
     let others = coverage(session, &name.issuer, Some(name)).await?;
     let height = session.status().await?.final_height;
-    let findings = biller(session)?
+    let live = live_reader(session)?;
+    let recordings = live
         .of(name)
-        .check_version(terms, (height, unix_now_nano()), &others)
+        .containers_of_version(terms, height, unix_now_nano())
         .await?;
+    let findings = recordings.findings(&others);
     for (other, selector) in others.with_same_selector(terms) {
         if !findings.overlaps.contains_key(other) {
             session.warn(&format!(
@@ -137,14 +139,9 @@ pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) 
 }
 
 /// Warns if a new statement has lines that match nothing, or overlaps the issuer's other tariffs.
-pub async fn check_statement(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
-    let name = &record.name;
+pub async fn check_statement(session: &Session, name: &TariffName, pricing: &Pricing<'_>) -> CliResult<()> {
     let others = coverage(session, &name.issuer, Some(name)).await?;
-    let findings = biller(session)?
-        .of(name)
-        .check_statement(record, statement, &others)
-        .await?;
-    warn(session, &findings, "in this period");
+    warn(session, &pricing.findings(&others), "in this period");
     Ok(())
 }
 

@@ -1,13 +1,13 @@
 //! `e2l tariff exclude` and `include`: issuer and customer agree that statements leave out some events.
 
-use crate::commands::billing::{DATA_DECIMALS, biller, send_message};
+use crate::commands::billing::{DATA_DECIMALS, live_reader, send_message};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::collector_name::collector_name;
 use e2l_billing::contract::{Exclusion, TariffAction};
-use e2l_billing::{Biller, Preview, Record, TariffName, exact, shortened};
+use e2l_billing::{Fetcher, Preview, Record, TariffName, exact, shortened};
 use e2l_client::LedgerClient;
 use serde_json::json;
 
@@ -51,9 +51,9 @@ pub async fn exclude(
     is_dry_run: bool,
     is_previewed: bool,
 ) -> CliResult<()> {
-    let (exclusion, live) = (args.exclusion(), biller(session)?);
-    let biller = live.of(&args.tariff);
-    let record = biller.record().await?;
+    let (exclusion, live) = (args.exclusion(), live_reader(session)?);
+    let fetcher = live.of(&args.tariff);
+    let record = fetcher.record().await?;
     exclusion.check(record.height).map_err(|why| {
         CliError::usage(
             why,
@@ -61,7 +61,7 @@ pub async fn exclude(
         )
     })?;
     if is_previewed {
-        preview(session, &biller, &record, &exclusion)
+        preview(session, &fetcher, &record, &exclusion)
             .await
             .map_err(|error| {
                 error.and_next(
@@ -74,7 +74,7 @@ pub async fn exclude(
         record
     } else {
         send_message(session, &args.tariff, TariffAction::Exclude(exclusion.clone())).await?;
-        biller.record().await?
+        fetcher.record().await?
     };
     if record
         .exchange
@@ -93,11 +93,14 @@ pub async fn exclude(
 /// Shows the cost with and without the events.
 async fn preview(
     session: &Session,
-    biller: &Biller<'_, LedgerClient>,
+    fetcher: &Fetcher<'_, LedgerClient>,
     record: &Record,
     exclusion: &Exclusion,
 ) -> CliResult<()> {
-    let preview = biller.preview(record, exclusion, unix_now_nano()).await?;
+    let preview = Preview::of(
+        &fetcher.with_and_without(record, exclusion).await?,
+        unix_now_nano(),
+    );
     show(session, &preview)?;
     let ([with, without], currency) = (&preview.total, &record.exchange.currency);
     session.note(&format!(

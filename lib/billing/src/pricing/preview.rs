@@ -1,14 +1,9 @@
 //! Previews the effect of an exclusion, before either side agrees to it.
 
-use super::reading::LedgerView;
-use super::{Biller, decimals, recordings};
-use crate::error::BillingError;
+use super::book::scopes;
+use super::evidence::Recordings;
+use super::lines::{amount, parts, priced};
 use crate::money::{Exact, fixed};
-use crate::pricing::book::scopes;
-use crate::pricing::lines::{amount, parts, priced};
-use crate::tariff::record::Record;
-use billing_terms::Exclusion;
-use e2l_reader::Source;
 use e2l_usage::Interval;
 use std::collections::BTreeMap;
 
@@ -35,35 +30,21 @@ pub struct Affected {
     pub cost: [Exact; 2],
 }
 
-impl<S: Source> Biller<'_, S> {
-    /// Computes the cost of all usage up to `until_nano` twice: with and without the events that `exclusion`
-    /// covers. All other exclusions in force apply to both results.
-    ///
-    /// # Errors
-    /// The ledger cannot be read or proven, or the customer has not agreed to the tariff.
-    pub async fn preview(
-        &self,
-        record: &Record,
-        exclusion: &Exclusion,
-        until_nano: i64,
-    ) -> Result<Preview, BillingError<S::Error>> {
-        let versions = self.versions(record, u32::MAX)?;
-        if versions.is_empty() {
-            return Err(self.nobody_agreed(record));
-        }
-        let scopes = scopes(&versions, Interval::new(0, until_nano));
-        let mut views = [(); 2].map(|()| LedgerView::new(record, record.height, 0));
-        views[0].excluded.remove(exclusion);
-        views[1].excluded.insert(exclusion.clone());
-        let mut preview = Preview::default();
-        for (case, view) in views.iter().enumerate() {
-            let read = self.read(&versions, view).await?;
-            let book = self.book(&versions, &read, record.height);
+impl Preview {
+    /// Computes the cost of all usage up to `until_nano` from the recordings with and without the events of an
+    /// exclusion.
+    pub fn of(cases: &[Recordings; 2], until_nano: i64) -> Self {
+        let mut preview = Self::default();
+        for (case, recordings) in cases.iter().enumerate() {
+            let (scopes, book) = (
+                scopes(&recordings.versions, Interval::new(0, until_nano)),
+                recordings.book(),
+            );
             let total: Exact = priced(&scopes)
                 .map(|(scope, line)| amount(scope, line, &book).0)
                 .sum();
-            preview.total[case] = fixed(&total, decimals(&versions));
-            for recording in recordings(&read) {
+            preview.total[case] = fixed(&total, recordings.decimals());
+            for recording in recordings.containers() {
                 let container = preview.containers.entry(recording.id.clone()).or_default();
                 recording.name().clone_into(&mut container.name);
                 container.events[case] += recording.events();
@@ -75,6 +56,6 @@ impl<S: Source> Biller<'_, S> {
         preview
             .containers
             .retain(|_, one| one.events[0] != one.events[1] || one.cost[0] != one.cost[1]);
-        Ok(preview)
+        preview
     }
 }

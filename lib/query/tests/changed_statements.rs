@@ -3,9 +3,10 @@
 use crate::kept;
 use e2l_billing::contract::logs::exchange;
 use e2l_billing::contract::{Message, TariffAction};
-use e2l_billing::{Biller, CHAINCODE, Record, Statement, TariffName, confirm};
+use e2l_billing::{CHAINCODE, Record, Statement, TariffName};
 use e2l_ledger::LogEntry;
-use e2l_usage::EVENTS_CONTRACT;
+use e2l_query::Reader;
+use e2l_reader::Verifier;
 use fastrand::Rng;
 use futures::executor::block_on;
 use serde_json::{Value, json};
@@ -128,20 +129,28 @@ fn record_with(
             entry.value = serde_json::to_vec(&message).unwrap();
         }
     }
-    Some(Record::of(name.clone(), &entries, height))
+    Some(Record::of(name.clone(), &entries, height).unwrap())
 }
 
 #[test]
 fn no_statement_that_says_anything_false_is_accepted() {
-    let file = kept::file();
-    let issued = block_on(file.verify(kept::anchor().into())).expect("the honest one is valid");
+    let html = kept::read("bill/bill.html");
+    let issued = kept::verify(&html, "bill").expect("the honest one is valid");
     assert_eq!(issued.issued.unwrap().by.to_string(), "provider/admin/admin");
 
-    let (verifier, name) = (kept::verifier(&file), kept::tariff(&file));
+    let file = kept::parse(&html);
+    let verifier = Verifier::new(file.answers().unwrap(), kept::anchor("bill"));
+    let name: TariffName = "provider/shop".parse().unwrap();
     let log = exchange(&name.issuer, &name.name);
     let read = block_on(verifier.log(CHAINCODE, &log)).unwrap();
     let height = read.block.header.height;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name.clone());
+    let reader = Reader {
+        verifier: &verifier,
+        cache: None,
+        recorded_by: None,
+        viewer: "user",
+    };
+    let mut forged = file.clone();
     let honest = serde_json::to_value(&file.statement).unwrap();
     let changes = std::env::var("E2L_CHANGES").map_or(CHANGES, |count| count.parse().unwrap());
     let (mut random, mut tried, mut accepted) = (Rng::with_seed(7), 0, 0);
@@ -161,10 +170,28 @@ fn no_statement_that_says_anything_false_is_accepted() {
             continue;
         }
         tried += 1;
-        if block_on(confirm(&biller, &record, &shown)).is_ok() {
+        forged.statement = shown.clone();
+        if block_on(reader.confirm(&record, &forged, height)).is_ok_and(|(verdict, _)| !verdict.is_false()) {
             accepted += 1;
             assert!(is_true(&shown, &file.statement), "accepted: {shown:?}");
         }
     }
     println!("{tried} changed statements, each signed anew: {accepted} accepted, which say nothing false");
+}
+
+#[test]
+fn record_with_an_unknown_message_asks_for_an_upgrade() {
+    let file = kept::parse(&kept::read("bill/bill.html"));
+    let verifier = Verifier::new(file.answers().unwrap(), kept::anchor("bill"));
+    let mut entries = block_on(verifier.log(CHAINCODE, &exchange("provider", "shop")))
+        .unwrap()
+        .entries;
+    let message =
+        json!({ "issuer": "provider", "tariff": "shop", "deed": { "discount": { "percent": 50 } } });
+    entries[1].value = message.to_string().into_bytes();
+    let error = Record::of("provider/shop".parse().unwrap(), &entries, 99).unwrap_err();
+    assert!(
+        error.contains("this release cannot read") && error.contains("discount"),
+        "{error}"
+    );
 }

@@ -1,19 +1,15 @@
 //! Computes the cost of usage, whether or not it is billed yet. All amounts exclude taxes, corrections, and
 //! the credits and fees that the issuer adds by hand.
 
-use super::reading::LedgerView;
-use super::{Biller, decimals};
-use crate::error::BillingError;
+use super::allocation::{allocate, largest};
+use super::book::{VersionScope, scopes};
+use super::evidence::Recordings;
+use super::lines::{RunPart, exact_amount, parts_of, priced, rounded};
 use crate::money::{Exact, fixed, round};
-use crate::pricing::allocation::{allocate, largest};
-use crate::pricing::book::{VersionScope, scopes};
-use crate::pricing::lines::{RunPart, exact_amount, parts_of, priced, rounded};
 use crate::statement::{CostGroup, ServiceAmount};
-use crate::tariff::record::Record;
 use billing_terms::{Rate, Rounding};
-use e2l_reader::{Source, actor_of};
-use e2l_usage::{Filter, Interval, Key};
-use std::collections::{BTreeMap, BTreeSet};
+use e2l_usage::Interval;
+use std::collections::BTreeMap;
 
 /// The number of decimals in the cost of one chart interval, such as a day. That cost may be far below one
 /// cent.
@@ -43,67 +39,35 @@ pub struct ContainerCost {
     pub amount: Exact,
 }
 
-impl<S: Source> Biller<'_, S> {
+impl Recordings {
     /// Computes the cost of a period, and of a chart's consecutive intervals, such as days. `bounds` has the
     /// start of each interval and the end of the last one, ascending, in nanoseconds since the Unix epoch.
-    ///
-    /// # Errors
-    /// The ledger cannot be read or proven, or this release cannot compute one of the tariff's versions.
-    pub async fn cost(
-        &self,
-        record: &Record,
-        period: Interval,
-        bounds: &[i64],
-    ) -> Result<Cost, BillingError<S::Error>> {
-        let from = bounds
-            .first()
-            .map_or(period.from, |first| period.from.min(*first));
-        let versions = self.versions(record, u32::MAX)?;
-        let read = self
-            .read(&versions, &LedgerView::new(record, record.height, from))
-            .await?;
-        let (book, decimals) = (self.book(&versions, &read, record.height), decimals(&versions));
+    pub fn cost(&self, period: Interval, bounds: &[i64]) -> Cost {
+        let (book, decimals) = (self.book(), self.decimals());
         let amounts = |scopes: &[VersionScope<'_>], round: fn(&Exact, VersionScope<'_>) -> Exact| {
             Vec::from_iter(
                 priced(scopes).map(|(scope, line)| round(&exact_amount(scope, line, &book), scope)),
             )
         };
         let steps = bounds.iter().zip(bounds.iter().skip(1)).map(|(from, to)| {
-            let scopes = scopes(&versions, Interval::new(*from, *to));
+            let scopes = scopes(&self.versions, Interval::new(*from, *to));
             let amounts = amounts(&scopes, |exact, _| round(exact, STEP_DECIMALS, Rounding::HalfUp));
             allocate(&scopes, &book, amounts.into_iter(), STEP_DECIMALS)
         });
-        let scopes = scopes(&versions, period);
+        let scopes = scopes(&self.versions, period);
         let lines = amounts(&scopes, rounded);
-        Ok(Cost {
+        Cost {
             total: fixed(&lines.iter().sum(), decimals),
             services: largest(allocate(&scopes, &book, lines.into_iter(), decimals), decimals),
             steps: steps.collect(),
-        })
+        }
     }
 
     /// Computes the cost so far of the container with this full id, for each line of each tariff version that
-    /// bills the container. No other container is read.
-    ///
-    /// # Errors
-    /// As for [`cost`](Self::cost).
-    pub async fn cost_of_container(
-        &self,
-        record: &Record,
-        id: &str,
-    ) -> Result<Vec<ContainerCost>, BillingError<S::Error>> {
-        let versions = self.versions(record, u32::MAX)?;
-        let filter = Filter {
-            key: Key::Container,
-            value: id.to_owned(),
-        };
-        let actors = BTreeSet::from_iter(versions.iter().map(|terms| actor_of(&terms.tariff.recorded_by)));
-        let selectors = actors.into_iter().map(|actor| (actor, &filter)).collect();
-        let read = self
-            .gather(selectors, 0, &LedgerView::new(record, record.height, 0))
-            .await?;
-        let book = self.book(&versions, &read, record.height);
-        let scopes = scopes(&versions, Interval::new(0, i64::MAX));
+    /// bills the container.
+    pub fn cost_of_container(&self, id: &str) -> Vec<ContainerCost> {
+        let book = self.book();
+        let scopes = scopes(&self.versions, Interval::new(0, i64::MAX));
         let lines = priced(&scopes).filter_map(|(scope, line)| {
             let mut runs = parts_of(scope, line, &book);
             // The filter also matches containers whose name equals this id.
@@ -116,6 +80,6 @@ impl<S: Source> Biller<'_, S> {
                 runs,
             })
         });
-        Ok(lines.collect())
+        lines.collect()
     }
 }

@@ -1,73 +1,34 @@
-//! Compares billed containers with the tasks that Swarm managers have recorded.
-//!
-//! Tariffs select a service by a label, so any container could claim to belong to the service by setting that
-//! label.
+//! Reads the tasks that Swarm managers have recorded.
 
-use super::Biller;
-use super::reading::{LedgerView, excluded_events};
-use crate::error::BillingError;
-use crate::pricing::book::scopes;
-use crate::pricing::lines::parts;
-use crate::statement::Statement;
+use super::Fetcher;
+use super::containers::excluded_events;
+use crate::pricing::swarm_claims::SwarmClaims;
 use crate::tariff::record::Record;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::SWARM_SERVICE_ID;
 use e2l_ledger::event::logs::{Index, Recording};
 use e2l_reader::Source;
-use e2l_usage::{Container, Excluded, Gathered, Interval, Key};
+use e2l_usage::{Container, EVENTS_CONTRACT, Excluded};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl<S: Source> Biller<'_, S> {
-    /// Finds the containers that a statement bills as tasks of a Swarm service, but that no manager has
-    /// listed as such. Returns their ids, each with the service's name.
+impl<S: Source> Fetcher<'_, S> {
+    /// Finds the containers that claim to be tasks of a Swarm service, but that no manager has listed as
+    /// such. Returns their ids, each with the service's name.
     ///
     /// A service is checked only if a manager's collector has reported on it.
     ///
     /// # Errors
-    /// The ledger cannot be read or proven, or this release cannot compute the tariff.
+    /// The source does not answer, or its proof is invalid.
     pub async fn unconfirmed_tasks(
         &self,
         record: &Record,
-        statement: &Statement,
-    ) -> Result<BTreeMap<String, String>, BillingError<S::Error>> {
-        let versions = self.versions(record, statement.number)?;
-        let time = statement.time().unwrap_or(Interval::new(0, 0));
-        let scopes = scopes(&versions, time);
-        let selectors = scopes.iter().flat_map(|scope| &scope.terms.containers);
-        let services = BTreeSet::from_iter(
-            selectors
-                .filter(|filter| filter.key == Key::Service)
-                .map(|filter| filter.value.as_str()),
-        );
-        if services.is_empty() {
-            return Ok(BTreeMap::new());
-        }
-        let read = self
-            .read(&versions, &LedgerView::new(record, statement.height, time.from))
-            .await?;
-        let parts = parts(&scopes, &self.book(&versions, &read, statement.height));
-        let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
-        let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();
-        for (container, _) in read.iter().flat_map(Gathered::recordings) {
-            let placement = container.placement();
-            if let Some(service) = placement.swarm_service
-                && services.iter().any(|name| placement.is_service(name))
-                && billed.contains(&container.id)
-            {
-                claimants
-                    .entry((container.recorder.actor.as_str(), service))
-                    .or_default()
-                    .push(container);
-            }
-        }
+        claims: SwarmClaims<'_>,
+    ) -> Result<BTreeMap<String, String>, S::Error> {
         // The managers' task lists are read as of now, so the current exclusions apply.
         let excluded = Vec::from_iter(record.exchange.exclusions.in_force().map(excluded_events));
         let mut unconfirmed = BTreeMap::new();
-        for ((actor, service), containers) in claimants {
-            let tasks = self
-                .tasks_of((actor, service), &containers, &excluded)
-                .await
-                .map_err(BillingError::Source)?;
+        for ((actor, service), containers) in claims {
+            let tasks = self.tasks_of((actor, service), &containers, &excluded).await?;
             let Some(tasks) = tasks else { continue };
             let others = containers
                 .iter()
@@ -91,7 +52,7 @@ impl<S: Source> Biller<'_, S> {
     ) -> Result<Option<BTreeSet<String>>, S::Error> {
         let listed = self
             .verifier
-            .log(self.events, &Index::Name(name).log(actor))
+            .log(EVENTS_CONTRACT, &Index::Name(name).log(actor))
             .await?;
         let by_name = listed
             .entries
@@ -112,7 +73,7 @@ impl<S: Source> Biller<'_, S> {
             .filter(|subject| matches!(subject, Subject::Service(_)));
         let logs = Vec::from_iter(services.map(|service| Recording::by(actor, "", service).log()));
         let mut containers: Option<BTreeSet<String>> = None;
-        for read in e2l_usage::SwarmLog::read_all(self.verifier, self.events, &logs, excluded).await? {
+        for read in e2l_usage::SwarmLog::read_all(self.verifier, EVENTS_CONTRACT, &logs, excluded).await? {
             let tasks = read.tasks(actor);
             if tasks.has_statements() {
                 containers

@@ -1,17 +1,13 @@
 //! Finds likely mistakes in a tariff, such as a line that matches no container, or containers that another
 //! tariff bills too.
 
-use super::Biller;
-use super::reading::LedgerView;
-use crate::error::BillingError;
-use crate::pricing::book::{ContainerUsage, VersionScope, scopes};
-use crate::pricing::coverage::Coverage;
-use crate::statement::Statement;
-use crate::tariff::record::{Record, TariffName};
-use crate::tariff::terms::Terms;
+use super::book::{ContainerUsage, UsageBook, VersionScope, scopes};
+use super::coverage::Coverage;
+use super::evidence::Recordings;
+use super::statement::Pricing;
+use crate::tariff::record::TariffName;
 use billing_terms::Unit;
 use e2l_ledger::attributes::IMAGE_LABELS;
-use e2l_reader::Source;
 use e2l_usage::{End, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,60 +27,27 @@ pub struct Findings {
     pub shared_services: BTreeMap<String, BTreeSet<String>>,
 }
 
-impl<S: Source> Biller<'_, S> {
-    /// Checks a proposed tariff version against the containers that were recorded up to `height`. `now_nano`
-    /// is the current time in nanoseconds since the Unix epoch. `others` are the issuer's other tariffs.
-    ///
-    /// # Errors
-    /// The source does not answer, or its proof is invalid.
-    pub async fn check_version(
-        &self,
-        terms: &Terms,
-        (height, now_nano): (u64, i64),
-        others: &Coverage,
-    ) -> Result<Findings, BillingError<S::Error>> {
-        let view = LedgerView {
-            height,
-            excluded: BTreeSet::new(),
-            since_nano: terms.from.min(now_nano),
-            closed_nano: i64::MAX,
-        };
-        self.findings(
-            std::slice::from_ref(terms),
-            Interval::new(terms.from, i64::MAX),
-            &view,
-            others,
-        )
-        .await
+impl Recordings {
+    /// Checks a proposed tariff version against the containers so far. `others` are the tariffs that should
+    /// not bill the same runs.
+    pub fn findings(&self, others: &Coverage) -> Findings {
+        let always = Interval::new(i64::MIN, i64::MAX);
+        Findings::of(&scopes(&self.versions, always), &self.book(), always, others)
     }
+}
 
-    /// Checks the tariff against the containers of a statement's period. `others` are the issuer's other
-    /// tariffs.
-    ///
-    /// # Errors
-    /// The source does not answer, or its proof is invalid.
-    pub async fn check_statement(
-        &self,
-        record: &Record,
-        statement: &Statement,
-        others: &Coverage,
-    ) -> Result<Findings, BillingError<S::Error>> {
-        let time = statement.time().unwrap_or(Interval::new(0, 0));
-        let view = LedgerView::new(record, statement.height, time.from);
-        self.findings(&self.versions(record, statement.number)?, time, &view, others)
-            .await
+impl Pricing<'_> {
+    /// Checks the tariff against the containers of the statement's period. `others` are the tariffs that
+    /// should not bill the same runs.
+    pub fn findings(&self, others: &Coverage) -> Findings {
+        Findings::of(&self.scopes, &self.book, self.evidence.parameters.time, others)
     }
+}
 
-    async fn findings(
-        &self,
-        versions: &[Terms],
-        time: Interval,
-        view: &LedgerView,
-        others: &Coverage,
-    ) -> Result<Findings, BillingError<S::Error>> {
-        let read = self.read(versions, view).await?;
-        let (book, mut findings) = (self.book(versions, &read, view.height), Findings::default());
-        for scope in scopes(versions, time) {
+impl Findings {
+    fn of(scopes: &[VersionScope<'_>], book: &UsageBook<'_>, time: Interval, others: &Coverage) -> Self {
+        let mut findings = Self::default();
+        for &scope in scopes {
             for line in scope
                 .terms
                 .lines
@@ -109,29 +72,9 @@ impl<S: Source> Biller<'_, S> {
             }
         }
         findings.shared_services.retain(|_, projects| projects.len() > 1);
-        Ok(findings)
+        findings
     }
-}
 
-/// Returns the parts of a container's runs that lie within `times`. If the interval `checked` has no end, a
-/// run that has not ended is assumed to last forever.
-fn running_within(
-    usage: &ContainerUsage<'_>,
-    times: &[Interval],
-    checked: Interval,
-) -> impl Iterator<Item = Interval> {
-    let runs = usage
-        .life
-        .runs
-        .iter()
-        .map(move |run| match run.end == End::Open && checked.to == i64::MAX {
-            true => Interval::new(run.time.from, i64::MAX),
-            false => run.time,
-        });
-    runs.flat_map(|run| times.iter().filter_map(move |time| time.common(run)))
-}
-
-impl Findings {
     /// Adds the findings about one container, which the version in `scope` bills during `runs`.
     fn note(
         &mut self,
@@ -163,4 +106,22 @@ impl Findings {
             projects.insert(placement.project.unwrap_or("-").to_owned());
         }
     }
+}
+
+/// Returns the parts of a container's runs that lie within `times`. If the interval `checked` has no end, a
+/// run that has not ended is assumed to last forever.
+fn running_within(
+    usage: &ContainerUsage<'_>,
+    times: &[Interval],
+    checked: Interval,
+) -> impl Iterator<Item = Interval> {
+    let runs = usage
+        .life
+        .runs
+        .iter()
+        .map(move |run| match run.end == End::Open && checked.to == i64::MAX {
+            true => Interval::new(run.time.from, i64::MAX),
+            false => run.time,
+        });
+    runs.flat_map(|run| times.iter().filter_map(move |time| time.common(run)))
 }

@@ -1,0 +1,368 @@
+//! Collects the [`Evidence`] of a new or an issued statement.
+
+use super::Fetcher;
+use super::containers::LedgerView;
+use crate::error::BillingError;
+use crate::pricing::book::scopes;
+use crate::pricing::corrections::{Corrections, OpenPeriod};
+use crate::pricing::evidence::{Evidence, Parameters, Recordings};
+use crate::pricing::last_reports::LastReports;
+use crate::pricing::witnesses::Witnesses;
+use crate::statement::{RULES, Statement};
+use crate::tariff::record::Record;
+use crate::tariff::terms::Terms;
+use billing_terms::{Calendar, Extra};
+use e2l_reader::{Source, Unproven, rfc3339};
+use e2l_usage::{Gathered, Interval, Recorder};
+
+/// The end of a new statement's period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Until {
+    /// A given time, in nanoseconds since the Unix epoch.
+    Moment(i64),
+    /// The time up to which all collectors and witnesses have reported, except those that are a day or more
+    /// behind the others.
+    Reported,
+}
+
+/// The parameters of a new statement.
+#[derive(Debug, Clone)]
+pub struct Draft {
+    /// The end of the period. The period begins where the previous statement ends.
+    pub until: Until,
+    /// The ledger height as of which the statement is computed.
+    pub height: u64,
+    /// The version of the billing rules: [`RULES`], unless an earlier release has made the draft.
+    pub rules: u32,
+    /// Credits and one-time fees that the issuer adds. They are not computed from the ledger.
+    pub extras: Vec<Extra>,
+}
+
+impl Draft {
+    /// Returns the parameters of a draft as of `record`'s height, by the newest rules.
+    pub fn new(record: &Record, until: Until, extras: Vec<Extra>) -> Self {
+        Self {
+            until,
+            height: record.height,
+            rules: RULES,
+            extras,
+        }
+    }
+}
+
+impl<S: Source> Fetcher<'_, S> {
+    /// Fetches the evidence of the tariff's next statement.
+    ///
+    /// # Errors
+    /// The ledger cannot be read or proven, the customer has not agreed to the tariff, or the period is
+    /// empty.
+    pub async fn draft(&self, record: &Record, draft: &Draft) -> Result<Evidence, BillingError<S::Error>> {
+        if record.height < draft.height {
+            // The record is too old: it may lack a newer version or statement.
+            let (shown, newest) = (record.height, draft.height);
+            return Err(BillingError::Source(Unproven::Older { shown, newest }.into()));
+        }
+        let number = u32::try_from(record.exchange.statements.len() + 1).unwrap_or(u32::MAX);
+        check_rules(number, draft.rules)?;
+        let versions = self.versions(record, number)?;
+        let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
+        let view = LedgerView::new(record, draft.height, since);
+        let recordings = self.read(versions, &view).await?;
+        let mut until = match draft.until {
+            Until::Moment(until) => until,
+            Until::Reported => self.reported(&recordings, &view).await?,
+        };
+        let witnesses = self
+            .read_witnesses(&recordings.versions, Interval::new(since, until), &view)
+            .await?;
+        if draft.until == Until::Reported {
+            until = witnesses
+                .last_reports(&recordings)
+                .into_values()
+                .fold(until, i64::min);
+        }
+        if until <= since {
+            return Err(BillingError::request(
+                format!(
+                    "nothing is left to bill up to that end: the next statement begins at {} UTC",
+                    Calendar::default().show(since)
+                ),
+                "name a later end, or wait until the collectors and witnesses have reported more",
+            ));
+        }
+        let parameters = Parameters {
+            number,
+            time: Interval::new(since, until),
+            height: draft.height,
+            rules: draft.rules,
+            extras: draft.extras.clone(),
+        };
+        self.evidence(record, parameters, recordings, witnesses).await
+    }
+
+    /// Fetches the evidence of an issued statement, as of the height that its issuer has named.
+    ///
+    /// # Errors
+    /// The ledger cannot be read or proven, the statement does not exist, or only a later release can
+    /// compute it.
+    pub async fn issued(&self, record: &Record, number: u32) -> Result<Evidence, BillingError<S::Error>> {
+        let versions = self.versions(record, number)?;
+        let parameters = self.as_issued(record, number, &versions)?;
+        let parameters = parameters.ok_or_else(|| BillingError::no_period(number))?;
+        let view = LedgerView::new(record, parameters.height, parameters.time.from);
+        let recordings = self.read(versions, &view).await?;
+        let witnesses = self
+            .read_witnesses(&recordings.versions, parameters.time, &view)
+            .await?;
+        self.evidence(record, parameters, recordings, witnesses).await
+    }
+
+    /// Fetches the evidence of the same statement as of a later height, without the witnesses' recordings.
+    /// Containers that are first listed after the period has closed add nothing to it, and are not read.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn later(
+        &self,
+        record: &Record,
+        evidence: &Evidence,
+        height: u64,
+    ) -> Result<Evidence, BillingError<S::Error>> {
+        let parameters = Parameters {
+            height,
+            ..evidence.parameters.clone()
+        };
+        let versions = evidence.recordings.versions.clone();
+        let view = LedgerView {
+            listed_nano: closing(record, &parameters, &versions).unwrap_or(i64::MAX),
+            ..LedgerView::new(record, height, parameters.time.from)
+        };
+        let recordings = self.read(versions, &view).await?;
+        self.evidence(record, parameters, recordings, Witnesses::default())
+            .await
+    }
+
+    /// Fetches what the witnesses have recorded by `height` of all time that a statement bills, also by its
+    /// corrections. Returns `None` if `evidence` has all of that.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn witnesses(
+        &self,
+        record: &Record,
+        evidence: &Evidence,
+        height: u64,
+    ) -> Result<Option<Witnesses>, BillingError<S::Error>> {
+        let (Parameters { time, .. }, corrected) = (&evidence.parameters, evidence.corrections.added.start());
+        if corrected.is_none() && height == evidence.parameters.height {
+            return Ok(None);
+        }
+        let time = Interval::new(corrected.unwrap_or(time.from), time.to);
+        let view = LedgerView::new(record, height, time.from);
+        self.read_witnesses(&evidence.recordings.versions, time, &view)
+            .await
+            .map(Some)
+    }
+
+    /// Returns whether any collector that a statement was still waiting for has sent a newer report by
+    /// `height`.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn has_reported_since(
+        &self,
+        record: &Record,
+        statement: &Statement,
+        height: u64,
+    ) -> Result<bool, S::Error> {
+        let gatherer = self.gatherer(&LedgerView {
+            height,
+            ..LedgerView::new(record, statement.height, 0)
+        });
+        for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
+            let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
+            let last = gatherer.last_report(Recorder {
+                actor: actor.to_owned(),
+                name: name.to_owned(),
+            });
+            if last.await?.map(rfc3339) != awaited.until {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the parameters of an issued statement; `None` if its period is empty. The period's start comes
+    /// from [`begin`]: the start that the issuer has claimed is ignored.
+    fn as_issued(
+        &self,
+        record: &Record,
+        number: u32,
+        versions: &[Terms],
+    ) -> Result<Option<Parameters>, BillingError<S::Error>> {
+        let (issued, _) = record.issued(number).ok_or_else(|| {
+            BillingError::request(
+                format!(
+                    "{} has no statement {number}, as of height {}",
+                    self.name, record.height
+                ),
+                "`e2l statement list` shows the statements",
+            )
+        })?;
+        check_rules(number, issued.rules)?;
+        let since = begin(record, number, versions).filter(|since| *since < issued.until_nano);
+        Ok(since.map(|since| Parameters {
+            number,
+            time: Interval::new(since, issued.until_nano),
+            height: issued.height,
+            rules: issued.rules,
+            extras: issued.extras.clone(),
+        }))
+    }
+
+    async fn evidence(
+        &self,
+        record: &Record,
+        parameters: Parameters,
+        recordings: Recordings,
+        witnesses: Witnesses,
+    ) -> Result<Evidence, BillingError<S::Error>> {
+        for extra in &parameters.extras {
+            extra
+                .check()
+                .map_err(|what| BillingError::request(what, "write it like `Credit=-5.00`"))?;
+        }
+        // If the period begins after the tariff's end, the statement has no lines, but can still carry
+        // corrections. So use the last version that applied before the period's end.
+        let mut versions = recordings.versions.iter();
+        let last = versions.rfind(|terms| terms.from < parameters.time.to.min(terms.until));
+        Ok(Evidence {
+            network: *self.verifier.anchor().network(),
+            tariff: self.name.clone(),
+            last_version: last.ok_or_else(|| self.nobody_agreed(record))?.tariff.clone(),
+            previous_height: record.before(parameters.number).map(|before| before.height),
+            excluded: record.exclusions_at(parameters.height),
+            corrections: self.corrections(record, &parameters).await?,
+            parameters,
+            recordings,
+            witnesses,
+        })
+    }
+
+    /// Reads each earlier period that a statement may correct: those that were open when the previous
+    /// statement was issued, or all if the exclusions have changed since.
+    async fn corrections(
+        &self,
+        record: &Record,
+        new: &Parameters,
+    ) -> Result<Corrections, BillingError<S::Error>> {
+        let mut corrections = Corrections::default();
+        let Some((previous, message)) = record
+            .before(new.number)
+            .and_then(|before| record.issued(before.number))
+        else {
+            return Ok(corrections);
+        };
+        let has_other_exclusions = record.exclusions_at(previous.height) != record.exclusions_at(new.height);
+        for number in record.valid_before(new.number) {
+            let versions = self.versions(record, number)?;
+            let Some(earlier) = self.as_issued(record, number, &versions)? else {
+                continue;
+            };
+            let closed = closing(record, &earlier, &versions);
+            let Some(closed_nano) =
+                closed.filter(|closed| has_other_exclusions || *closed > message.time_nano)
+            else {
+                continue;
+            };
+            let time = earlier.time;
+            let view = |height, closed_nano| LedgerView {
+                closed_nano,
+                ..LedgerView::new(record, height, time.from)
+            };
+            let before = self
+                .read(versions.clone(), &view(previous.height, closed_nano))
+                .await?;
+            let now = self
+                .read(versions.clone(), &view(new.height, closed_nano))
+                .await?;
+            let is_behind = |gathered: &Gathered| {
+                gathered
+                    .watches()
+                    .any(|(_, watch)| watch.last_report().is_some_and(|last| last < time.to))
+            };
+            let with_late_blocks = match now.gathered.iter().any(is_behind) {
+                true => Some(self.read(versions, &view(new.height, i64::MAX)).await?),
+                false => None,
+            };
+            corrections.add(&OpenPeriod {
+                number,
+                time,
+                recordings: [before, now],
+                with_late_blocks,
+            });
+        }
+        Ok(corrections)
+    }
+
+    /// Returns the time up to which the relevant collectors have reported. Normally these are the collectors
+    /// that have recorded the customer's containers. If no such container was found, they are all collectors
+    /// that the tariff's `recorded_by` names.
+    async fn reported(
+        &self,
+        recordings: &Recordings,
+        view: &LedgerView,
+    ) -> Result<i64, BillingError<S::Error>> {
+        let Recordings {
+            versions, gathered, ..
+        } = recordings;
+        let mut reported = LastReports::of(gathered.iter().flat_map(Gathered::watches), versions).all();
+        if let Some(newest) = versions
+            .last()
+            .filter(|_| gathered.iter().all(Gathered::is_empty))
+        {
+            let watches = self.gatherer(view).watches_of(&newest.tariff.recorded_by).await;
+            let watches = watches.map_err(BillingError::Source)?;
+            reported = LastReports::of(
+                watches.iter().map(|(collector, watch)| (collector, &**watch)),
+                versions,
+            )
+            .all();
+        }
+        reported.ok_or_else(|| {
+            BillingError::request(
+                format!("no collector of tariff {} has sent a heartbeat, so it is not known how far they have reported", self.name),
+                "start those collectors, or name an end that has passed, such as --until 1m",
+            )
+        })
+    }
+}
+
+fn check_rules<E>(number: u32, rules: u32) -> Result<(), BillingError<E>> {
+    match (1..=RULES).contains(&rules) {
+        true => Ok(()),
+        false => Err(BillingError::Unsupported(format!(
+            "statement {number} was computed by version {rules} of the billing rules, and the newest that this release knows is {RULES}"
+        ))),
+    }
+}
+
+/// Returns the start of a statement's period: the end of the previous statement, or else the start of the
+/// tariff. `None` if no version is agreed.
+fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
+    let before = record.before(number).map(|issued| issued.until_nano);
+    before.or_else(|| versions.first().map(|first| first.from))
+}
+
+/// Returns when an issued statement's period closes to corrections: `late_days` after its end, but not before
+/// it was issued. `None` if no version applies within the period.
+fn closing(record: &Record, statement: &Parameters, versions: &[Terms]) -> Option<i64> {
+    let issued_nano = record
+        .issued(statement.number)
+        .map_or(0, |(_, message)| message.time_nano);
+    let late = scopes(versions, statement.time)
+        .iter()
+        .map(|scope| scope.terms.late())
+        .max()?;
+    Some(statement.time.to.saturating_add(late).max(issued_nano))
+}

@@ -1,0 +1,75 @@
+//! The inputs of pricing: verified data that was fetched from the ledger.
+
+use super::book::UsageBook;
+use super::corrections::Corrections;
+use super::witnesses::Witnesses;
+use crate::tariff::label_days::LabelDays;
+use crate::tariff::record::TariffName;
+use crate::tariff::terms::Terms;
+use billing_terms::{Exclusion, Extra, Tariff};
+use e2l_ledger::Digest;
+use e2l_usage::{Container, Gathered, Interval};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A tariff's versions, and the customer's containers as of one height.
+pub struct Recordings {
+    pub(crate) versions: Vec<Terms>,
+    /// One result for each distinct selector of `versions`.
+    pub(crate) gathered: Vec<Gathered>,
+    pub(crate) labels: LabelDays,
+}
+
+impl Recordings {
+    /// Derives the containers' runs.
+    pub(crate) fn book(&self) -> UsageBook<'_> {
+        UsageBook::of(&self.versions, &self.gathered, &self.labels)
+    }
+
+    /// Returns the containers, once for each collector that has recorded them, however many selectors match.
+    pub(crate) fn containers(&self) -> Vec<&Container> {
+        let all = self.gathered.iter().flat_map(Gathered::recordings);
+        let distinct = BTreeMap::from_iter(all.map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one)));
+        distinct.into_values().collect()
+    }
+
+    /// Returns the number of decimals of amounts: the maximum over all versions, because a correction of an
+    /// older version may have more decimals than the current one.
+    pub(crate) fn decimals(&self) -> u8 {
+        let each = self.versions.iter().map(|terms| terms.tariff.decimals());
+        each.max().unwrap_or_default()
+    }
+}
+
+/// The issuer's choices for one statement. Everything else follows from the ledger.
+#[derive(Debug, Clone)]
+pub(crate) struct Parameters {
+    pub number: u32,
+    pub time: Interval,
+    /// The ledger height as of which the statement is computed.
+    pub height: u64,
+    /// The version of the billing rules.
+    pub rules: u32,
+    pub extras: Vec<Extra>,
+}
+
+/// Everything that one statement is computed from.
+pub struct Evidence {
+    pub(crate) network: Digest,
+    pub(crate) tariff: TariffName,
+    pub(crate) parameters: Parameters,
+    /// The last version that applied before the period's end. It has the currency and the taxes.
+    pub(crate) last_version: Tariff,
+    /// The height of the previous statement, if there is one.
+    pub(crate) previous_height: Option<u64>,
+    pub(crate) excluded: BTreeSet<Exclusion>,
+    pub(crate) recordings: Recordings,
+    pub(crate) corrections: Corrections,
+    pub(crate) witnesses: Witnesses,
+}
+
+impl Evidence {
+    /// Returns what the tariff's witnesses had recorded at the statement's height.
+    pub fn witnesses(&self) -> &Witnesses {
+        &self.witnesses
+    }
+}

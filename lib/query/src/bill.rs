@@ -1,0 +1,239 @@
+//! Writes a statement's file, and verifies one without a peer (docs/spec/billing.md, "Files").
+
+use crate::check::{CheckedStatement, Depth};
+use crate::error::{QueryError, QueryResult};
+use crate::reader::Reader;
+use crate::verdict::{ReasonKind, Verdict};
+use e2l_billing::contract::Message;
+use e2l_billing::{
+    Comparison, Draft, Pricing, Record, Statement, StatementFile, TariffMessage, TariffName, Until,
+    page_difference, reconcile,
+};
+use e2l_ledger::Certificate;
+use e2l_ledger::proof::{Anchor, FinalHeader, Receipt};
+use e2l_reader::{Answers, RecordingSource, Source, Unproven, Verifier};
+use std::sync::Arc;
+
+/// A statement file whose statement and page follow from its proofs. Its verdict says whether it may be paid.
+#[derive(Debug, Clone)]
+pub struct VerifiedBill {
+    /// Whether the statement may be paid.
+    pub verdict: Verdict,
+    /// The message that issued the statement; `None` for a draft.
+    pub issued: Option<TariffMessage>,
+    /// The oldest block that any of the proofs refers to. The file shows the ledger up to this block.
+    pub block: FinalHeader,
+    /// The customer's agreements to the tariff, each with the certificate that has signed it.
+    pub agreements: Vec<(TariffMessage, Certificate)>,
+    /// How the attached bill of another system differs from the statement; `None` if no bill is attached.
+    pub comparison: Option<Comparison>,
+}
+
+/// Why a statement file or a bill fails verification.
+#[derive(Debug, thiserror::Error)]
+pub enum InvalidBill {
+    /// Only a later release can verify the file.
+    #[error("{0}")]
+    Unsupported(String),
+    /// The statement in the file differs from the one that its proofs yield, which the variant holds.
+    #[error("its data were changed: they do not follow from its proofs")]
+    Other(Box<Statement>),
+    /// The visible page of a bill differs from the one that follows from its proofs.
+    #[error("its page was changed{}", match (shown.as_str(), proven.as_str()) {
+        _ if shown == proven => String::new(),
+        (_, "") => format!(": “{shown}” was added"),
+        ("", _) => format!(": “{proven}” is missing"),
+        _ => format!(": it shows “{shown}” in place of “{proven}”"),
+    })]
+    Page {
+        /// The text of the first line that differs.
+        shown: String,
+        /// The text that this line should have.
+        proven: String,
+    },
+    /// Any other failure, with its description.
+    #[error("{0}")]
+    Unproven(String),
+}
+
+impl From<QueryError<Unproven>> for InvalidBill {
+    fn from(error: QueryError<Unproven>) -> Self {
+        match error {
+            QueryError::Unsupported(why) => Self::Unsupported(why),
+            error => Self::Unproven(error.to_string()),
+        }
+    }
+}
+
+impl<S: Source> Reader<'_, RecordingSource<S>> {
+    /// Bundles a statement that this reader has checked with all the proofs that it has read.
+    ///
+    /// # Errors
+    /// The proofs are too large for a file, or no peer proves an agreement.
+    pub async fn file(&self, checked: &CheckedStatement) -> QueryResult<StatementFile, S> {
+        let mut receipts = Vec::new();
+        for agreement in checked.record.agreements(checked.statement.number) {
+            receipts.push(self.verifier.receipt(&agreement.transaction).await?.0);
+        }
+        let answers = self.verifier.source().answers(self.verifier.anchor());
+        StatementFile::new(checked.statement.clone(), &answers, &receipts).map_err(|bytes| QueryError::Tariff {
+            what: format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
+            next: "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`".to_owned(),
+        })
+    }
+}
+
+impl CheckedStatement {
+    /// Writes the bill: the HTML page that embeds `file`, which must be this statement's.
+    pub fn to_html(&self, file: &StatementFile) -> String {
+        file.to_html(&self.record, self.verdict.revised_total.as_deref())
+    }
+}
+
+/// Verifies every proof in a file, recomputes its statement from them, and judges it. `text` is what `file`
+/// was parsed from: a bill's page must follow from the proofs too. `viewer` is the actor who asks, if known.
+///
+/// # Errors
+/// A proof is invalid or missing, or the statement or the page does not follow from the proofs.
+pub async fn verify_bill(
+    file: &StatementFile,
+    text: &str,
+    anchor: Arc<Anchor>,
+    viewer: Option<&str>,
+) -> Result<VerifiedBill, InvalidBill> {
+    let (shown, wrong) = (&file.statement, |why: &str| InvalidBill::Unproven(why.to_owned()));
+    if shown.network != *anchor.network() {
+        return Err(wrong("it is of another network than the genesis"));
+    }
+    let answers = file.answers().ok_or_else(|| wrong("its proofs cannot be read"))?;
+    let block = answers
+        .verify(&anchor)
+        .map_err(|error| wrong(&format!("one of its proofs is false: {error}")))?;
+    let verifier = Verifier::new(answers, anchor);
+    let reader = Reader {
+        verifier: &verifier,
+        cache: None,
+        recorded_by: None,
+        viewer: viewer.unwrap_or_default(),
+    };
+    let name = TariffName {
+        issuer: shown.issuer.clone(),
+        name: shown.tariff.clone(),
+    };
+    let record = reader.fetcher(&name).record().await.map_err(QueryError::from)?;
+    let (mut verdict, comparison) = reader.confirm(&record, file, block.header.height).await?;
+    let receipts = file
+        .agreements()
+        .filter(|receipts| receipts.len() == record.agreements(shown.number).count());
+    let agreements = receipts.and_then(|receipts| {
+        let each = record.agreements(shown.number).zip(&receipts);
+        each.map(|(agreement, receipt)| {
+            Some((agreement.clone(), signer(receipt, agreement, verifier.anchor())?))
+        })
+        .collect()
+    });
+    let agreements = agreements
+        .ok_or_else(|| wrong("its receipts are not those of the customer's agreements to the tariff"))?;
+    if StatementFile::is_html(text)
+        && let Some((shown, proven)) =
+            page_difference(text, &file.to_html(&record, verdict.revised_total.as_deref()))
+    {
+        return Err(InvalidBill::Page { shown, proven });
+    }
+    let stranger = viewer.filter(|viewer| *viewer != shown.issuer && *viewer != shown.customer);
+    let text = stranger.map(|viewer| {
+        format!(
+            "NOT FOR YOU: {} has agreed to its tariff, and not {viewer}",
+            shown.customer
+        )
+    });
+    verdict.add(ReasonKind::OtherCustomer, text);
+    Ok(VerifiedBill {
+        verdict,
+        issued: record.issued(shown.number).map(|(_, message)| message.clone()),
+        block,
+        agreements,
+        comparison,
+    })
+}
+
+impl Reader<'_, Answers> {
+    /// Checks that a file's statement follows from `record` and the proofs, and judges it as of `height`. Also
+    /// compares an attached bill with the statement.
+    ///
+    /// # Errors
+    /// A proof is invalid or missing, or the proofs yield a different statement.
+    pub async fn confirm(
+        &self,
+        record: &Record,
+        file: &StatementFile,
+        height: u64,
+    ) -> Result<(Verdict, Option<Comparison>), InvalidBill> {
+        let (shown, fetcher) = (&file.statement, self.fetcher(&record.name));
+        let evidence = match record.issued(shown.number) {
+            Some(_) => fetcher.issued(record, shown.number).await,
+            None => {
+                let draft = Draft {
+                    until: Until::Moment(shown.time().map_or(0, |time| time.to)),
+                    height: shown.height,
+                    rules: shown.rules,
+                    extras: shown.extras.clone(),
+                };
+                fetcher.draft(record, &draft).await
+            }
+        };
+        let evidence = evidence.map_err(QueryError::from)?;
+        let pricing = Pricing::of(&evidence);
+        let statement = pricing.statement();
+        if statement != *shown {
+            return Err(InvalidBill::Other(Box::new(statement)));
+        }
+        let mut verdict = self
+            .verdict(record, &pricing, shown, (height, Depth::Everything))
+            .await;
+        // A file of version 1 need not have proofs of what happened after its statement was issued.
+        for fewer in [(height, Depth::Amounts), (0, Depth::Amounts)] {
+            if file.version == 1 && matches!(verdict, Err(QueryError::Source(Unproven::Missing(_)))) {
+                verdict = self.verdict(record, &pricing, shown, fewer).await;
+            }
+        }
+        Ok((
+            verdict?,
+            file.bill
+                .as_ref()
+                .map(|bill| reconcile(shown, &pricing.runs(), bill)),
+        ))
+    }
+}
+
+impl VerifiedBill {
+    /// Returns an agreement whose key none of the customer's own authorities has certified. `is_own` says
+    /// whether an authority that the ledger names for the customer is one that the customer knows.
+    pub fn foreign_agreement(
+        &self,
+        anchor: &Anchor,
+        is_own: impl Fn(&[u8]) -> bool,
+    ) -> Option<&TariffMessage> {
+        let is_foreign = |(agreement, signer): &&(TariffMessage, Certificate)| {
+            let config = anchor.config_at(agreement.height);
+            let mut authorities = config
+                .actor(&agreement.by.actor)
+                .into_iter()
+                .flat_map(|actor| actor.authorities.iter());
+            !authorities.any(|authority| is_own(authority) && signer.is_issued_by(authority))
+        };
+        self.agreements
+            .iter()
+            .find(is_foreign)
+            .map(|(agreement, _)| agreement)
+    }
+}
+
+/// Returns the certificate that has signed `agreement`; `None` if `receipt` does not prove the agreement.
+fn signer(receipt: &Receipt, agreement: &TariffMessage, anchor: &Anchor) -> Option<Certificate> {
+    let proven = receipt.verify(anchor).ok()?;
+    let message: Message = serde_json::from_slice(&proven.call?.argument).ok()?;
+    let is_it = (proven.result.id, &proven.sender, &message.deed)
+        == (agreement.transaction, &agreement.by, &agreement.deed);
+    Certificate::parse(&receipt.certificate).ok().filter(|_| is_it)
+}
