@@ -12,11 +12,10 @@ const ALL_KEYS = [...new Set([...KEYS, ...KUBERNETES_KEYS])];
 // The Kubernetes names of the grouping keys, which yield the same groups.
 const IN_KUBERNETES = { service: "workload", project: "namespace", host: "node" };
 const MOST_BARS = 100;
-const GIB_HOUR = 3600 * 2 ** 30;
 
 const range = (low, high) => (low === high ? low : `${low} to ${high}`);
 const decimals = (number) => number.toLocaleString("en", { minimumFractionDigits: 2, maximumFractionDigits: 2 });
-const hours = (line, field, unit = 3600) => range(decimals(line[field] / unit), decimals(line[`${field}_most`] / unit));
+const hours = (line, { field, hour }) => range(decimals(line[field] / hour), decimals(line[`${field}_most`] / hour));
 const duration = (seconds) => (seconds >= 3600 ? `${decimals(seconds / 3600)} h` : Number(seconds) ? span(seconds * 1000) : "0");
 const time = (line, field = "run_seconds") => range(duration(line[field]), duration(line[`${field}_most`]));
 const failures = (line) => Object.entries(line.exits).reduce((sum, [code, runs]) => sum + (code === "0" ? 0 : runs), 0);
@@ -51,7 +50,9 @@ const chart = ({ lines, times }, bounds, by) => bars({
 function report(answer, bounds, by) {
   const { lines, groups, total } = answer;
   if (!lines.length) return [nothingRan(), gapsNote(answer)];
-  const isRange = (line) => [time(line), hours(line, "cpu_seconds"), hours(line, "memory_byte_seconds", GIB_HOUR)].some((text) => text.includes(" to "));
+  const limits = answer.meters.filter((meter) => !meter.is_request);
+  const requests = answer.meters.filter((meter) => meter.is_request && answer.has_kubernetes);
+  const isRange = (line) => [time(line), ...limits.map((meter) => hours(line, meter))].some((text) => text.includes(" to "));
   const reasons = [...new Set(lines.filter(isRange).flatMap((line) => line.reasons))];
   return [
     totals(total),
@@ -60,10 +61,8 @@ function report(answer, bounds, by) {
       [by[0].toUpperCase() + by.slice(1), (line) => groupLink(by, line)],
       ["Run time", (line) => time(line), "right"],
       !answer.is_kubernetes && ["Paused", (line) => duration(line.paused_seconds), "right"],
-      ["CPU hours", (line) => hours(line, "cpu_seconds"), "right"],
-      ["GiB hours", (line) => hours(line, "memory_byte_seconds", GIB_HOUR), "right"],
-      answer.has_kubernetes && ["Req. CPU h", (line) => hours(line, "requested_cpu_seconds"), "right"],
-      answer.has_kubernetes && ["Req. GiB h", (line) => hours(line, "requested_memory_byte_seconds", GIB_HOUR), "right"],
+      ...limits.map((meter) => [`${meter.unit} hours`, (line) => hours(line, meter), "right"]),
+      ...requests.map((meter) => [`Req. ${meter.unit} h`, (line) => hours(line, meter), "right"]),
       ["Starts", (line) => line.starts, "right"],
       answer.has_kubernetes && ["Restarts", (line) => line.restarts, "right"],
       ["Failed", (line) => h("span", { class: failures(line) > 0 && "bad" }, failures(line)), "right"],

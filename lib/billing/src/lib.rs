@@ -65,7 +65,7 @@ pub use pricing::swarm_claims::SwarmClaims;
 pub use pricing::witnesses::{Unwitnessed, Witnesses};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, DifferenceKind, Precision, reconcile};
 pub use statement::focus;
-pub use statement::text::{Note, Row, deed_in_words, unit_name};
+pub use statement::text::{Note, Row, deed_in_words};
 pub use statement::{
     Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, RULES, Reporting, ServiceAmount,
     Statement, TaxAmount, TierPart,
@@ -73,6 +73,7 @@ pub use statement::{
 pub use tariff::changes::{Change, changes};
 pub use tariff::record::{Record, State, TariffMessage, TariffName, accepted_periods, statement_of};
 pub use tariff::terms::Terms;
+pub use tariff::units::unit_name;
 
 /// The billing contract's messages, rules and log names.
 pub use billing_terms as contract;

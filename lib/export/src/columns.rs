@@ -1,7 +1,16 @@
 //! The columns of exported tables, and the file formats.
 
 use e2l_reader::EVENT_FIELDS;
-use e2l_usage::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
+use e2l_usage::{CONTAINER_FIELDS, COUNT_FIELDS, Meter, quantity_fields, run_fields};
+
+/// The meters in version 1 of the format. An export's columns never change, so another meter needs a new
+/// version.
+pub(crate) const METERS: [Meter; 4] = [
+    Meter::Cpu,
+    Meter::Memory,
+    Meter::RequestedCpu,
+    Meter::RequestedMemory,
+];
 
 /// A column's type. All columns are nullable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,13 +78,18 @@ impl Table {
             Self::Runs => run_fields().iter().map(column).collect(),
             Self::Usage => {
                 let (date, reasons) = (&["date"][..], &["reasons"][..]);
-                let fields = [date, CONTAINER_FIELDS, QUANTITY_FIELDS, COUNT_FIELDS, reasons].concat();
+                let quantities = quantity_fields(&METERS);
+                let fields = [date, CONTAINER_FIELDS, &quantities, COUNT_FIELDS, reasons].concat();
                 fields.iter().map(column).collect()
             }
         }
     }
 
     fn kind(self, name: &str) -> ColumnType {
+        let mut meters = METERS.into_iter().map(Meter::definition);
+        if let Some(meter) = meters.find(|meter| meter.fields.contains(&name)) {
+            return ColumnType::Decimal(meter.decimals);
+        }
         match name {
             "attributes" | "labels" | "facts" | "exits" | "reasons" => ColumnType::Json,
             "height" | "index" | "sequence" | "delay_ms" | "exit_code" | "starts" | "restarts" | "open" => {
@@ -86,7 +100,6 @@ impl Table {
             "out_of_memory" if self == Self::Runs => ColumnType::Flag,
             "out_of_memory" => ColumnType::Integer,
             "time" | "block_time" | "started" | "ended" => ColumnType::Moment,
-            _ if name.contains("cpu_seconds") => ColumnType::Decimal(18),
             _ if name.ends_with("_nano") => ColumnType::Integer,
             _ if name.contains("seconds") => ColumnType::Decimal(9),
             _ => ColumnType::Text,
@@ -120,6 +133,15 @@ impl FileFormat {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn usage_quantities_are_those_of_version_1() {
+        let released = "run_seconds run_seconds_most paused_seconds paused_seconds_most cpu_seconds \
+            cpu_seconds_most memory_byte_seconds memory_byte_seconds_most requested_cpu_seconds \
+            requested_cpu_seconds_most requested_memory_byte_seconds requested_memory_byte_seconds_most \
+            seconds_without_cpu_limit seconds_without_memory_limit";
+        assert_eq!(quantity_fields(&METERS).join(" "), released);
+    }
 
     #[test]
     fn columns_have_the_kinds_of_their_values() {

@@ -1,6 +1,6 @@
 //! Computes the rows of one day. Exporting and verifying an export both use this.
 
-use crate::columns::Table;
+use crate::columns::{METERS, Table};
 use crate::error::{ExportError, Result};
 use crate::manifest::Manifest;
 use crate::row_file::RowFile;
@@ -8,7 +8,7 @@ use e2l_ledger::event::Day;
 use e2l_reader::{Endorsers, EventRecord, Source, Unproven, Verifier};
 use e2l_text::sanitise;
 use e2l_usage::{
-    Gathered, Gatherer, Key, Question, Usage, container_fields, measured_fields, run_object, time_of,
+    Gathered, Gatherer, Key, Question, Usage, container_fields, measured_fields_of, run_object, time_of,
 };
 use serde_json::Value;
 use std::fs::File;
@@ -100,7 +100,7 @@ fn usage(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> Result<()> {
         for line in usage.lines() {
             let mut row = container_fields(container, gathered.watch(container));
             row.insert("date".to_owned(), day.to_string().into());
-            row.extend(measured_fields(&line.measured));
+            row.extend(measured_fields_of(&line.measured, &METERS));
             let reasons = line
                 .reasons
                 .iter()

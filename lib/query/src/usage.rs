@@ -115,6 +115,8 @@ pub struct Usage {
     /// The usage of all groups.
     #[serde(serialize_with = "total_fields")]
     pub total: Measured,
+    /// The meters that `total` and the lines have, with their fields and units.
+    pub meters: Vec<serde_json::Value>,
     /// The run time of all groups in each bar of the chart.
     pub times: Vec<Span>,
     /// Where containers may be missing.
@@ -212,6 +214,7 @@ impl<S: Source> Reader<'_, S> {
             UsageLine { line, times }
         });
         Ok(Usage {
+            meters: e2l_usage::meter_objects(),
             lines: lines.collect(),
             groups,
             total,

@@ -1,8 +1,8 @@
 //! Runs and usage, computed from proven events with integers only. Every actor gets the same result.
 //!
 //! ```text
-//! Question ─► Gatherer ─┬─► Container ─┬─► Life ─► Meter ─► Usage
-//!             reads     │   its events │   its runs         totals of a period
+//! Question ─► Gatherer ─┬─► Container ─┬─► Life ─► Integrator ─► Usage
+//!             reads     │   its events │   its runs              totals of a period
 //!             logs      └─► Watch ─────┘
 //!                           its collector's reports
 //! ```
@@ -11,8 +11,10 @@
 //! [`Range`], and an [`Uncertainty`] gives the reason. [`Lookup`] resolves names and id prefixes, and
 //! [`SwarmCheck`] checks whether containers are the Swarm tasks that their labels claim.
 //!
-//! Each module uses only those before it: `collector`, `runs`, `metering`, `recording`, `days`, `gather`,
-//! `swarm`.
+//! Usage is run time, and the amount of each [`Meter`] multiplied by run time.
+//!
+//! Each module uses only those before it: `collector`, `meters`, `runs`, `metering`, `recording`, `days`,
+//! `gather`, `swarm`.
 //!
 //! Nothing here uses a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times
 //! are nanoseconds since the Unix epoch, in UTC.
@@ -53,6 +55,7 @@ mod gather;
 mod image_name;
 mod interval;
 mod metering;
+mod meters;
 mod newest_gaps;
 mod recording;
 mod rows;
@@ -70,18 +73,19 @@ pub use gather::running::{Running, RunningNow};
 pub use gather::search::{Object, Objects};
 pub use image_name::is_image;
 pub use interval::{DAY, Interval, merged, time_of};
+pub use metering::integrator::{Integrator, Reading};
 pub use metering::measure::Measured;
-pub use metering::meter::{Meter, Reading};
 pub use metering::usage::{Line, Usage};
 pub use metering::used::{Range, Used};
+pub use meters::{Meter, MeterDefinition, PerMeter};
 pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
 pub use recording::combine::{compared_life, continued_life};
 pub use recording::container::{Container, EventRef, SHORT_ID};
 pub use recording::exclusions::Excluded;
 pub use recording::key::{Filter, Key, label_days};
 pub use rows::{
-    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
-    run_fields, run_object,
+    CONTAINER_FIELDS, COUNT_FIELDS, container_fields, line_object, measured_fields, measured_fields_of,
+    meter_objects, paused, quantity_fields, run_fields, run_object,
 };
 pub use runs::life::{End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
 pub use runs::life_events::LifeEvents;

@@ -3,6 +3,7 @@
 use crate::collector::watch::Watch;
 use crate::metering::measure::Measured;
 use crate::metering::usage::Line;
+use crate::meters::{Meter, MeterDefinition, Missing};
 use crate::recording::container::Container;
 use crate::recording::key::Key;
 use crate::runs::life::{End, Run};
@@ -23,24 +24,6 @@ pub const CONTAINER_FIELDS: &[&str] = &[
     "host",
     "labels",
     "collector",
-];
-
-/// The names of the quantities that [`measured_fields`] returns, in column order.
-pub const QUANTITY_FIELDS: &[&str] = &[
-    "run_seconds",
-    "run_seconds_most",
-    "paused_seconds",
-    "paused_seconds_most",
-    "cpu_seconds",
-    "cpu_seconds_most",
-    "memory_byte_seconds",
-    "memory_byte_seconds_most",
-    "requested_cpu_seconds",
-    "requested_cpu_seconds_most",
-    "requested_memory_byte_seconds",
-    "requested_memory_byte_seconds_most",
-    "seconds_without_cpu_limit",
-    "seconds_without_memory_limit",
 ];
 
 /// The names of the counts that [`measured_fields`] returns, in column order.
@@ -134,43 +117,67 @@ fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value 
 /// Converts measured usage to JSON fields. Each range becomes two fields: `NAME` with the lowest value, and
 /// `NAME_most` with the highest.
 pub fn measured_fields(used: &Measured) -> Map<String, Value> {
-    let seconds = |amount: u128| Value::from(decimal(amount, 9));
+    measured_fields_of(used, &Meter::ALL)
+}
+
+/// Like [`measured_fields`], for a format that has only these meters.
+pub fn measured_fields_of(used: &Measured, meters: &[Meter]) -> Map<String, Value> {
+    let quantities = quantities(used, meters)
+        .map(|(name, amount, decimals)| (name, decimal(amount, decimals.into()).into()));
     let exits = used.exits.iter();
     let exits = exits.map(|(code, count)| (code.to_string(), Value::from(*count)));
-    let fields = [
-        ("run_seconds", seconds(used.run.least)),
-        ("run_seconds_most", seconds(used.run.most)),
-        ("paused_seconds", seconds(used.paused.least)),
-        ("paused_seconds_most", seconds(used.paused.most)),
-        ("cpu_seconds", decimal(used.cpu.least, 18).into()),
-        ("cpu_seconds_most", decimal(used.cpu.most, 18).into()),
-        ("memory_byte_seconds", seconds(used.memory.least)),
-        ("memory_byte_seconds_most", seconds(used.memory.most)),
-        (
-            "requested_cpu_seconds",
-            decimal(used.requested_cpu.least, 18).into(),
-        ),
-        (
-            "requested_cpu_seconds_most",
-            decimal(used.requested_cpu.most, 18).into(),
-        ),
-        (
-            "requested_memory_byte_seconds",
-            seconds(used.requested_memory.least),
-        ),
-        (
-            "requested_memory_byte_seconds_most",
-            seconds(used.requested_memory.most),
-        ),
-        ("seconds_without_cpu_limit", seconds(used.without_cpu_limit)),
-        ("seconds_without_memory_limit", seconds(used.without_memory_limit)),
+    let counts = [
         ("starts", used.starts.into()),
         ("restarts", used.restarts.into()),
         ("exits", Value::Object(exits.collect())),
         ("out_of_memory", used.out_of_memory.into()),
         ("open", used.open.into()),
     ];
-    Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
+    Map::from_iter(
+        quantities
+            .chain(counts)
+            .map(|(name, value)| (name.to_owned(), value)),
+    )
+}
+
+/// Returns the names of the quantities that [`measured_fields_of`] returns, in column order.
+pub fn quantity_fields(meters: &[Meter]) -> Vec<&'static str> {
+    Vec::from_iter(quantities(&Measured::default(), meters).map(|(name, ..)| name))
+}
+
+/// Returns each quantity's field name, value and decimals, in column order.
+fn quantities(used: &Measured, meters: &[Meter]) -> impl Iterator<Item = (&'static str, u128, u8)> {
+    let times = [
+        (["run_seconds", "run_seconds_most"], used.run, 9),
+        (["paused_seconds", "paused_seconds_most"], used.paused, 9),
+    ];
+    let metered = meters.iter().map(|&meter| {
+        let row = meter.definition();
+        (row.fields, used.metered[meter], row.decimals)
+    });
+    let unlimited = meters
+        .iter()
+        .filter_map(|&meter| match meter.definition().missing {
+            Missing::WholeHost { field } => Some((field, used.unlimited[meter], 9)),
+            Missing::Zero => None,
+        });
+    let ranges = times.into_iter().chain(metered);
+    ranges
+        .flat_map(|([least, most], range, decimals)| {
+            [(least, range.least, decimals), (most, range.most, decimals)]
+        })
+        .chain(unlimited)
+}
+
+/// Describes the meters to a page that shows [`measured_fields`]. Each has its `field`, whether it
+/// `is_request`, the name of its `unit`, and the field's value for one `hour` of that unit.
+pub fn meter_objects() -> Value {
+    let object = |row: &MeterDefinition| {
+        let (unit, size) = row.hourly_unit;
+        let hour = 3600.0 * size as f64 / 10_f64.powi(i32::from(row.decimals) - 9);
+        json!({ "field": row.fields[0], "is_request": row.is_request, "unit": unit, "hour": hour })
+    };
+    Meter::ALL.map(Meter::definition).map(object).into()
 }
 
 /// Converts the usage of one group to a JSON object.

@@ -3,7 +3,7 @@
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Facts, Observation, Resources};
-use e2l_usage::{Life, LifeEvents, Range, Uncertainty, Usage, Watch};
+use e2l_usage::{Life, LifeEvents, Meter, Range, Uncertainty, Usage, Watch};
 
 const MANY: i64 = 100_000;
 const COUNT: u128 = MANY.unsigned_abs() as u128;
@@ -53,7 +53,7 @@ fn many_containers_on_a_host_that_changes_often() {
     let watch = watch(&hosts().collect::<Vec<_>>());
     for _ in 0..MANY {
         let measured = Life::of(ID, &[start()], &watch).measure(ALWAYS, &watch);
-        assert_eq!(cpu_seconds(measured.cpu), (2 * COUNT, 2 * COUNT));
+        assert_eq!(cpu_seconds(measured.metered[Meter::Cpu]), (2 * COUNT, 2 * COUNT));
     }
 }
 
@@ -81,7 +81,7 @@ fn many_containers_that_may_have_had_a_limit_or_the_changing_host() {
     for _ in 0..MANY {
         let mut life = Life::of(ID, &[start()], &watch);
         life.compare(&watch, &other, &watch, "m/other");
-        let cpu = life.measure(ALWAYS, &watch).cpu;
+        let cpu = life.measure(ALWAYS, &watch).metered[Meter::Cpu];
         assert_eq!(cpu_seconds(cpu), (3 * COUNT / 2, 2 * COUNT));
     }
 }
@@ -142,7 +142,7 @@ fn many_runs_with_many_uncertain_and_contradicted_limits() {
     let mut own = life(1);
     own.compare(&watch, &life(3), &watch, "m/other");
     assert_eq!(
-        cpu_seconds(own.measure(ALWAYS, &watch).cpu),
+        cpu_seconds(own.measure(ALWAYS, &watch).metered[Meter::Cpu]),
         (3 * COUNT, 7 * COUNT)
     );
 }

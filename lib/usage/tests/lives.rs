@@ -2,7 +2,7 @@
 
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
-use e2l_usage::{End, Interval, Life, Measured, Range, Uncertainty, Usage, Watch};
+use e2l_usage::{End, Interval, Life, Measured, Meter, Range, Uncertainty, Usage, Watch};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
@@ -305,9 +305,15 @@ fn what_was_reserved_is_counted_from_each_change_on() {
     let watch = watch(&[said("engine", Observation::Observed, 1, &host)]);
     let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
     // Half a CPU, two, and all of the host's eight, for ten seconds each.
-    assert_eq!(measured.cpu.least / 1_000_000_000_000_000_000, 5 + 20 + 80);
-    assert_eq!(seconds(measured.memory), (14_000, 14_000));
-    assert_eq!(measured.without_cpu_limit, u128::from(10 * SECOND.unsigned_abs()));
+    assert_eq!(
+        measured.metered[Meter::Cpu].least / 1_000_000_000_000_000_000,
+        5 + 20 + 80
+    );
+    assert_eq!(seconds(measured.metered[Meter::Memory]), (14_000, 14_000));
+    assert_eq!(
+        measured.unlimited[Meter::Cpu],
+        u128::from(10 * SECOND.unsigned_abs())
+    );
 }
 
 #[test]
@@ -323,7 +329,7 @@ fn limits_that_were_read_after_a_change_say_nothing_of_the_time_before() {
     let host = [("cpus", "8".to_owned()), ("memory", "1000".to_owned())];
     let watch = watch(&[said("engine", Observation::Observed, 1, &host)]);
     let cpu_seconds = |history: &[Event]| {
-        let cpu = Life::of(ID, history, &watch).measure(ALWAYS, &watch).cpu;
+        let cpu = Life::of(ID, history, &watch).measure(ALWAYS, &watch).metered[Meter::Cpu];
         let unit = 1_000_000_000_000_000_000;
         (cpu.least / unit, cpu.most / unit)
     };
@@ -415,7 +421,7 @@ fn a_host_that_grows_changes_nothing_of_what_was() {
         ..Resources::default()
     });
     let history = [start, inspected("die", 40, 10, Some(40))];
-    let cpu = Life::of(ID, &history, &watch).measure(ALWAYS, &watch).cpu;
+    let cpu = Life::of(ID, &history, &watch).measure(ALWAYS, &watch).metered[Meter::Cpu];
     assert_eq!(cpu.least / 1_000_000_000_000_000_000, 15 * 8 + 15 * 16);
     assert_eq!(cpu.least, cpu.most);
 }
@@ -494,12 +500,9 @@ fn histories() -> impl Strategy<Value = Vec<Event>> {
 /// What adds up over time.
 fn sums(measured: &Measured) -> [u128; 10] {
     let Measured {
-        run,
-        paused,
-        cpu,
-        memory,
-        ..
+        run, paused, metered, ..
     } = measured;
+    let (cpu, memory) = (metered[Meter::Cpu], metered[Meter::Memory]);
     [
         run.least,
         run.most,
@@ -588,7 +591,7 @@ fn limits_that_two_collectors_contradict_each_other_in_are_a_range() {
         [start, inspected("die", 20, 10, Some(20))]
     };
     let silent = Watch::default();
-    let cpu = compared(&with(1_000_000_000), &with(3_000_000_000), (&silent, &silent)).cpu;
+    let cpu = compared(&with(1_000_000_000), &with(3_000_000_000), (&silent, &silent)).metered[Meter::Cpu];
     let second = 1_000_000_000_000_000_000;
     assert_eq!((cpu.least / second, cpu.most / second), (10, 30));
 }

@@ -3,7 +3,7 @@
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Observation, Resources};
-use e2l_usage::{Life, Uncertainty, Usage, Watch, brief_gap};
+use e2l_usage::{Life, Meter, Uncertainty, Usage, Watch, brief_gap};
 
 const MANY: i64 = 100_000;
 const COUNT: u128 = MANY.unsigned_abs() as u128;
@@ -65,7 +65,7 @@ fn many_updates_contradict_a_long_set_of_cpus() {
         life.compare(&watch, other, &watch, "m/other");
         let all = COUNT * u128::from(CPU.unsigned_abs());
         assert_eq!(
-            seconds(life.measure(ALWAYS, &watch).cpu),
+            seconds(life.measure(ALWAYS, &watch).metered[Meter::Cpu]),
             (2 * all, PINNED as u128 * all)
         );
     }

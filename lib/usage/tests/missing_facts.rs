@@ -2,7 +2,7 @@
 
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::{Event, Observation, Resources};
-use e2l_usage::{Life, Watch};
+use e2l_usage::{Life, Meter, Watch};
 
 fn with_memory(mut event: Event, bytes: i64) -> Event {
     event.facts.get_or_insert_default().resources = Some(Resources {
@@ -31,7 +31,10 @@ fn the_limits_that_a_replacing_collector_reads_count() {
     let mut life = Life::of(ID, &[with_memory(inspected("start", 10, 10, None), 1)], &old);
     let later = [found(30, 2), with_memory(event("update", 40), 4)];
     life.continue_with(&old, &Life::of(ID, &later, &new));
-    assert_eq!(seconds(life.measure(ALWAYS, &old).memory), (80, 90));
+    assert_eq!(
+        seconds(life.measure(ALWAYS, &old).metered[Meter::Memory]),
+        (80, 90)
+    );
 }
 
 #[test]
@@ -44,7 +47,7 @@ fn limits_that_are_read_again_have_changed_within_the_gap() {
         with_memory(event("update", 20), 2),
     ];
     let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
-    assert_eq!(seconds(measured.memory), (90, 110));
+    assert_eq!(seconds(measured.metered[Meter::Memory]), (90, 110));
 }
 
 #[test]
@@ -72,7 +75,7 @@ fn a_start_with_lower_limits_does_not_lower_those_of_the_run_before() {
         with_memory(inspected("start", 1011, 1011, None), 1),
     ];
     let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
-    assert_eq!(seconds(measured.memory), (4000, 4000));
+    assert_eq!(seconds(measured.metered[Meter::Memory]), (4000, 4000));
 }
 
 #[test]

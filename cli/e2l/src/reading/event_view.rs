@@ -4,7 +4,7 @@ use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short
 use e2l_ledger::ValidationCode;
 use e2l_ledger::attributes::{MISSING, OOM, PROBES, RESTART_COUNT, THROTTLED};
 use e2l_reader::EventRecord;
-use e2l_usage::{Host, Share};
+use e2l_usage::Share;
 use std::time::Duration;
 
 /// The text shown instead of the attribute [`OOM`] if inspecting the container has revealed an out-of-memory
@@ -240,10 +240,10 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         parts.push(format!("without {missing}"));
     }
     let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
-    if resources.is_some() && event.action == "update" {
-        let share = Share::of(resources, &Host::default());
+    if let Some(resources) = resources.filter(|_| event.action == "update") {
+        let share = Share::of(resources);
         parts.push(format!("limits {}", share.limits_in_words()));
-        if share.requested_nano_cpus > 0 || share.requested_memory > 0 {
+        if share.has_requests() {
             parts.push(format!("requests {}", share.requests_in_words()));
         }
     }

@@ -7,7 +7,7 @@ use crate::reconcile::{self, Context, Inventory, Known};
 use e2l_ledger::attributes::MISSING;
 use e2l_ledger::event::labels::{Placement, RELABEL_ACTION, WORKLOAD};
 use e2l_ledger::event::{Facts, Observation};
-use e2l_usage::{Interval, Life, Measured, Watch};
+use e2l_usage::{Interval, Life, Measured, Meter, Watch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -277,14 +277,23 @@ fn runs_and_restarts_are_those_of_the_api_server() {
 fn requests_and_limits_count_also_across_a_resize() {
     let replay = Replay::of(0..0, 0..0);
     let only = replay.usage("acme/requests-only/app");
-    assert_eq!(only.requested_cpu.least, only.run.least * 250_000_000);
     assert_eq!(
-        (only.requested_memory.most, only.without_cpu_limit),
+        only.metered[Meter::RequestedCpu].least,
+        only.run.least * 250_000_000
+    );
+    assert_eq!(
+        (
+            only.metered[Meter::RequestedMemory].most,
+            only.unlimited[Meter::Cpu]
+        ),
         (only.run.least << 30, only.run.least)
     );
     let sidecar = replay.usage("acme/db-0/sidecar");
     assert_eq!(
-        (sidecar.requested_cpu.most, sidecar.requested_memory.most),
+        (
+            sidecar.metered[Meter::RequestedCpu].most,
+            sidecar.metered[Meter::RequestedMemory].most
+        ),
         (sidecar.run.least * 10_000_000, 0)
     );
 
@@ -302,10 +311,19 @@ fn requests_and_limits_count_also_across_a_resize() {
         u128::try_from((applied - run.from) * before + (run.to - applied) * after).unwrap() * 1_000_000
     };
     assert_eq!(
-        [resized.requested_cpu.least, resized.requested_cpu.most],
+        [
+            resized.metered[Meter::RequestedCpu].least,
+            resized.metered[Meter::RequestedCpu].most
+        ],
         [sum(100, 150); 2]
     );
-    assert_eq!([resized.cpu.least, resized.cpu.most], [sum(200, 300); 2]);
+    assert_eq!(
+        [
+            resized.metered[Meter::Cpu].least,
+            resized.metered[Meter::Cpu].most
+        ],
+        [sum(200, 300); 2]
+    );
 }
 
 #[test]
@@ -356,8 +374,12 @@ fn whenever_the_collector_is_down_the_truth_lies_within_the_range() {
                 (usage.run.least..=usage.run.most).contains(&truth.run.least),
                 "{context}"
             );
-            let requested = usage.requested_cpu.least..=usage.requested_cpu.most;
-            assert!(requested.contains(&truth.requested_cpu.least), "{context}");
+            let requested =
+                usage.metered[Meter::RequestedCpu].least..=usage.metered[Meter::RequestedCpu].most;
+            assert!(
+                requested.contains(&truth.metered[Meter::RequestedCpu].least),
+                "{context}"
+            );
             if !name.contains("/crash/") && !name.contains("/web-") {
                 assert_eq!(
                     (usage.run, usage.out_of_memory),
@@ -403,7 +425,10 @@ fn a_run_whose_end_comes_before_the_first_comparison_gets_its_requests() {
             replay.apply(now, input);
         }
     }
-    assert_eq!(replay.usage(name).requested_cpu, whole.usage(name).requested_cpu);
+    assert_eq!(
+        replay.usage(name).metered[Meter::RequestedCpu],
+        whole.usage(name).metered[Meter::RequestedCpu]
+    );
 }
 
 /// Appends to the recording.

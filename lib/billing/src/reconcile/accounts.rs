@@ -5,7 +5,8 @@ use super::row::BilledRow;
 use crate::money::{Exact, number, whole};
 use crate::pricing::lines::RunPart;
 use crate::statement::{Line, Statement};
-use billing_terms::Unit;
+use crate::tariff::units::{SECOND, UnitDefinition};
+use billing_terms::{Basis, Unit};
 use e2l_usage::SHORT_ID;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,10 +54,7 @@ type Lines<'a> = Vec<(&'a Line, &'a [RunPart])>;
 
 /// Returns whether a unit is measured in seconds.
 pub fn is_by_second(unit: Unit) -> bool {
-    matches!(
-        unit,
-        Unit::Second | Unit::CpuSecond | Unit::GbSecond | Unit::GibSecond
-    )
+    UnitDefinition::of(unit, Basis::Limits).time == SECOND
 }
 
 /// Assigns a bill's rows to the statement's lines. Returns one [`Charge`] per line, the rows for lines or

@@ -1,8 +1,8 @@
 //! A statement as rows of FOCUS, the FinOps Open Cost and Usage Specification, version 1.4.
 
-use super::text::unit_name;
 use super::{Line, Statement};
 use crate::money::{Exact, exact, number, shortened, whole};
+use crate::tariff::units::unit_name;
 use billing_terms::{Basis, Unit};
 use serde_json::{Map, Value, json};
 

@@ -5,7 +5,8 @@
 
 use super::{CostGroup, Line, Statement};
 use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
-use billing_terms::{Basis, Calendar, TariffAction, Unit};
+use crate::tariff::units::unit_name;
+use billing_terms::{Calendar, TariffAction};
 use e2l_reader::nano_of;
 use e2l_usage::Uncertainty;
 use serde::Serialize;
@@ -368,25 +369,4 @@ fn first_few(sentences: impl ExactSizeIterator<Item = String>, what: &str) -> Ve
     let more = sentences.len().saturating_sub(MAX_LISTED);
     let rest = (more > 0).then(|| format!("and {more} more {what}: the statement's JSON has all"));
     sentences.take(MAX_LISTED).chain(rest).collect()
-}
-
-/// Returns a unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
-pub fn unit_name(unit: Unit, basis: Basis) -> String {
-    let name = match unit {
-        Unit::Second => "second",
-        Unit::Hour => "hour",
-        Unit::CpuSecond => "CPU-second",
-        Unit::CpuHour => "CPU-hour",
-        Unit::GbSecond => "GB-second",
-        Unit::GbHour => "GB-hour",
-        Unit::GibSecond => "GiB-second",
-        Unit::GibHour => "GiB-hour",
-        Unit::Start => "start",
-        Unit::Container => "container",
-        Unit::Month => "month",
-    };
-    match basis {
-        Basis::Limits => name.to_owned(),
-        Basis::Requests => format!("requested {name}"),
-    }
 }

@@ -1,29 +1,23 @@
 //! Measures a container's runs in the unit of a tariff line.
 
+use super::units::{Counted, UnitDefinition};
 use crate::money::{Exact, whole};
-use billing_terms::{Basis, Unit};
-use e2l_usage::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
+use e2l_usage::{End, Integrator, Interval, Life, Range, Run, Share, Used, Watch, merged};
 use std::ops::AddAssign;
-
-/// Nanoseconds per second.
-const SECOND: u64 = 1_000_000_000;
-/// Seconds per hour.
-const HOUR: u64 = 3600;
 
 /// The rule by which a tariff line measures a container's runs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Measure {
     /// The unit that the line is priced in.
-    pub unit: Unit,
-    /// Whether CPU and memory are counted by limits or by Kubernetes requests.
-    pub basis: Basis,
+    pub unit: UnitDefinition,
     /// The factor by which paused time is multiplied.
     pub paused: Exact,
     /// The minimum billed duration of a run, in nanoseconds.
     pub minimum: i64,
 }
 
-/// A quantity split into running and paused time, in the unit's integer subunits (see [`subunits_of`]).
+/// A quantity split into running and paused time, in the unit's integer subunits (see
+/// [`UnitDefinition::divisor`]).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Subunits {
     running: u128,
@@ -61,7 +55,7 @@ impl Quantity {
     /// [`Measure::paused`].
     pub fn in_units(&self, measure: &Measure) -> (Exact, Exact) {
         let of = |parts: Subunits| {
-            (whole(parts.running) + whole(parts.paused) * &measure.paused) / subunits_of(measure.unit)
+            (whole(parts.running) + whole(parts.paused) * &measure.paused) / whole(measure.unit.divisor())
         };
         (of(self.least), of(self.most))
     }
@@ -75,24 +69,6 @@ impl Quantity {
             least: one,
             most: one,
         }
-    }
-}
-
-/// Returns the number of integer subunits in one unit.
-fn subunits_of(unit: Unit) -> Exact {
-    let second = whole(SECOND);
-    match unit {
-        Unit::Second => second,
-        Unit::Hour => second * whole(HOUR),
-        // The subunit is a billionth of a CPU for one nanosecond.
-        Unit::CpuSecond => second * whole(SECOND),
-        Unit::CpuHour => second * whole(SECOND) * whole(HOUR),
-        // The subunit is one byte for one nanosecond.
-        Unit::GbSecond => second * whole(1_000_000_000_u64),
-        Unit::GbHour => second * whole(HOUR) * whole(1_000_000_000_u64),
-        Unit::GibSecond => second * whole(1_u64 << 30),
-        Unit::GibHour => second * whole(HOUR) * whole(1_u64 << 30),
-        Unit::Start | Unit::Container | Unit::Month => whole(1),
     }
 }
 
@@ -111,7 +87,7 @@ impl Measure {
         earliest: impl Fn(Option<usize>, i64) -> i64 + 'a,
     ) -> impl Iterator<Item = (Option<&'a Run>, Quantity)> {
         let unknown = merged(life.unknown.iter().map(|unknown| unknown.time).collect());
-        let meter = Meter::of(life, watch);
+        let integrator = Integrator::of(life, watch);
         let times = merged(life.runs.iter().map(|run| self.time(run)).collect());
         let besides = unknown.iter().flat_map(|time| time.without(&times));
         let mut hidden = Quantity::default();
@@ -121,7 +97,7 @@ impl Measure {
                     .common(Interval::new(earliest(None, time.from), i64::MAX))
             };
             for time in besides.filter_map(in_time) {
-                hidden.most.running += self.amount(&meter.read(time).all).most;
+                hidden.most.running += self.amount(&integrator.read(time).all).most;
             }
         }
         let mut before = i64::MIN;
@@ -133,16 +109,16 @@ impl Measure {
                 earliest(Some(number), from).clamp(period.from, period.to),
                 period.to,
             );
-            let quantity = match self.unit {
-                Unit::Start if period.contains(run.time.from) => Quantity::one(),
-                Unit::Container if number == 0 && period.contains(run.time.from) => Quantity::one(),
-                Unit::Start | Unit::Container => Quantity::default(),
+            let quantity = match self.unit.counts {
+                Counted::Starts if period.contains(run.time.from) => Quantity::one(),
+                Counted::Containers if number == 0 && period.contains(run.time.from) => Quantity::one(),
+                Counted::Starts | Counted::Containers => Quantity::default(),
                 _ if run.time.to <= since && run.end != End::Open => Quantity::default(),
                 _ => {
                     let time = self.time(run);
                     Interval::new(from, time.to)
                         .common(period)
-                        .map(|time| self.of_time(&meter, (run, time), &unknown))
+                        .map(|time| self.of_time(&integrator, (run, time), &unknown))
                         .unwrap_or_default()
                 }
             };
@@ -153,21 +129,15 @@ impl Measure {
 
     /// Returns whether the unit counts runs or containers, rather than time.
     pub fn counts_runs(&self) -> bool {
-        matches!(self.unit, Unit::Start | Unit::Container)
+        matches!(self.unit.counts, Counted::Starts | Counted::Containers)
     }
 
-    /// Returns the limit or request that the unit counts, in billionths of a CPU or in bytes. `Some(0)` means
-    /// that the container has no such limit or request. `None` means that the unit counts neither CPU nor
-    /// memory.
+    /// Returns the limit or request that the unit counts. `Some(0)` means that the container has no such
+    /// limit or request. `None` means that the unit counts no meter.
     pub fn limit(&self, share: &Share) -> Option<u64> {
-        let (cpus, memory) = match self.basis {
-            Basis::Limits => (share.nano_cpus, share.memory),
-            Basis::Requests => (share.requested_nano_cpus, share.requested_memory),
-        };
-        match self.unit {
-            Unit::CpuSecond | Unit::CpuHour => Some(cpus),
-            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => Some(memory),
-            Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month => None,
+        match self.unit.counts {
+            Counted::Metered(meter) => Some(share.amount(meter).unwrap_or(0)),
+            _ => None,
         }
     }
 
@@ -184,7 +154,12 @@ impl Measure {
 
     /// Measures the part `time` of a run. `unknown` are the ascending intervals in which it is uncertain
     /// whether the container ran.
-    fn of_time(&self, meter: &Meter<'_>, (run, time): (&Run, Interval), unknown: &[Interval]) -> Quantity {
+    fn of_time(
+        &self,
+        integrator: &Integrator<'_>,
+        (run, time): (&Run, Interval),
+        unknown: &[Interval],
+    ) -> Quantity {
         // The minimum duration is billed in any case, so uncertainty only matters after it.
         let after_minimum = Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
         let unknown: Vec<Interval> = after_minimum.common_with(unknown).collect();
@@ -194,13 +169,14 @@ impl Measure {
             .into_iter()
             .flat_map(|known| cut(known, &run.pauses))
         {
-            let reading = meter.read(piece);
-            quantity += self.weigh(self.amount(&(reading.all - reading.maybe_paused)), state);
+            let mut reading = integrator.read(piece);
+            reading.all -= &reading.maybe_paused;
+            quantity += self.weigh(self.amount(&reading.all), state);
             quantity += self.weigh(self.amount(&reading.maybe_paused), State::MaybePaused);
         }
         for piece in unknown {
             quantity += self.weigh(
-                self.amount(&meter.read(piece).all.uncertain()),
+                self.amount(&integrator.read(piece).all.uncertain()),
                 State::MaybePaused,
             );
         }
@@ -208,15 +184,10 @@ impl Measure {
     }
 
     fn amount(&self, used: &Used) -> Range {
-        let (cpu, memory) = match self.basis {
-            Basis::Limits => (used.cpu, used.memory),
-            Basis::Requests => (used.requested_cpu, used.requested_memory),
-        };
-        match self.unit {
-            Unit::Second | Unit::Hour => used.run,
-            Unit::CpuSecond | Unit::CpuHour => cpu,
-            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => memory,
-            Unit::Start | Unit::Container | Unit::Month => Range::default(),
+        match self.unit.counts {
+            Counted::RunTime => used.run,
+            Counted::Metered(meter) => used.metered[meter],
+            Counted::Starts | Counted::Containers | Counted::Months => Range::default(),
         }
     }
 
@@ -261,6 +232,7 @@ fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, S
 #[cfg(test)]
 mod tests {
     use super::*;
+    use billing_terms::{Basis, Unit};
     use e2l_usage::{Uncertainty, Unknown};
 
     /// Code that looks at every uncertain interval for every run needs hours.
@@ -286,8 +258,7 @@ mod tests {
             ..Life::default()
         };
         let measure = Measure {
-            unit: Unit::Second,
-            basis: Basis::Limits,
+            unit: UnitDefinition::of(Unit::Second, Basis::Limits),
             paused: whole(0),
             minimum: 2 * MANY,
         };

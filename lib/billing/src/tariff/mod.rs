@@ -2,10 +2,11 @@
 //!
 //! A [`Record`](record::Record) replays the messages of issuer and customer. Each agreed version is parsed
 //! into [`Terms`](terms::Terms). Each line of a version has a [`Measure`](measure::Measure) that counts runs
-//! in the line's unit.
+//! in the line's unit, as the table in [`units`] defines it.
 
 pub mod changes;
 pub mod label_days;
 pub mod measure;
 pub mod record;
 pub mod terms;
+pub mod units;

@@ -1,6 +1,7 @@
 //! A tariff version with its numbers and selectors parsed.
 
 use super::measure::Measure;
+use super::units::UnitDefinition;
 use crate::money::{Exact, parse, whole};
 use billing_terms::{Calendar, Rate, Tariff};
 use e2l_usage::{DAY, Filter, Interval, Key};
@@ -126,8 +127,7 @@ fn priced(rate: &Rate) -> Result<PricedLine, String> {
         price,
         tiers,
         measure: Measure {
-            unit: rate.per,
-            basis: rate.basis,
+            unit: UnitDefinition::of(rate.per, rate.basis),
             paused: number(&rate.paused)?,
             minimum: i64::from(rate.minimum_seconds) * SECOND,
         },

@@ -95,6 +95,9 @@ impl StepFunction {
     /// Integrates over the first `place` steps, counting an amount above `cap` as `cap`. It visits fewer than
     /// [`BRANCHES`] blocks per level.
     fn capped_before(&self, place: usize, cap: u64) -> u128 {
+        if place == 0 {
+            return 0;
+        }
         let (mut done, mut sum) = (0, 0);
         for level in self.levels.get_or_init(|| self.levels()).iter().rev() {
             // A level has only whole blocks, so it may end before `place`.

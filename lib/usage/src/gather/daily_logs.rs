@@ -6,6 +6,7 @@ use crate::days::period::PeriodContainers;
 use crate::days::summary::{DaySummary, is_container};
 use crate::days::totals::{DayTotals, Grouping};
 use crate::interval::time_of;
+use crate::meters::Meter;
 use e2l_ledger::event::logs::{collectors, days, of_day};
 use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Domain, LogEntry, LogHead};
@@ -17,7 +18,7 @@ use std::sync::Arc;
 
 /// Version in the cache keys of daily totals. Raise it when their encoding changes, or when the same events
 /// yield other totals.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// The number of days that are read concurrently, so that the peer prepares the next days while we process
 /// one.
 pub(super) const DAYS_AT_ONCE: usize = 3;
@@ -200,7 +201,8 @@ impl<S: Source> Gatherer<'_, S> {
         };
         // The totals of a partial day are not cached, because they are rarely needed again.
         let is_part = period.common(time) != Some(time);
-        let subject = format!("{grouping}\n{actors:?}");
+        // The totals' encoding depends on the meters.
+        let subject = format!("{grouping}\n{actors:?}\n{:?}", Meter::ALL);
         let name = format!("{VERSION}-{day}-{}", Domain::Value.hash(subject.as_bytes()));
         let cached = if is_part { None } else { self.cached(&name) };
         let cached = cached.and_then(|bytes| DayTotals::read(&bytes));

@@ -3,11 +3,12 @@
 use super::used::Range;
 use crate::collector::step_function::{StepFunction, times};
 use crate::interval::{Interval, held_at};
-use crate::runs::life::{HostCap, Life};
+use crate::meters::{Meter, PerMeter};
+use crate::runs::life::{HostCap, Life, OtherLimits};
 use crate::runs::share::Share;
 use std::collections::BTreeSet;
 
-/// The range of CPU limits, or of memory limits, that a container may have had at one time.
+/// The range of one meter's amounts that a container may have had at one time.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Bound {
     /// The lowest and the highest of the container's own limits.
@@ -43,6 +44,7 @@ impl Bound {
         };
         let (least, most) = match self.own {
             None => (host.sum(time), host.sum(time)),
+            Some((_, 0)) if !self.may_be_unlimited => (0, 0),
             Some((lowest, highest)) if self.may_be_unlimited => {
                 let above = host.sum(time) - host.capped_sum(time, highest);
                 (
@@ -64,46 +66,16 @@ impl Bound {
 }
 
 /// The ranges of limits and requests that a container may have had at one time.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Bounds {
-    /// The CPU limit, in billionths of a CPU.
-    pub cpu: Bound,
-    /// The memory limit, in bytes.
-    pub memory: Bound,
-    /// The CPU request, in billionths of a CPU.
-    pub requested_cpu: Bound,
-    /// The memory request, in bytes.
-    pub requested_memory: Bound,
-}
+pub type Bounds = PerMeter<Bound>;
 
 impl Bounds {
     fn of(share: Share) -> Self {
-        Self {
-            cpu: Bound::of((!share.all_cpus).then_some(share.nano_cpus)),
-            memory: Bound::of((!share.all_memory).then_some(share.memory)),
-            requested_cpu: Bound::of(Some(share.requested_nano_cpus)),
-            requested_memory: Bound::of(Some(share.requested_memory)),
-        }
+        Self::from_fn(|meter| Bound::of(share.amount(meter)))
     }
 
     /// Returns the bounds of unknown limits: anything from zero to the whole host.
     fn unknown() -> Self {
-        let any = Bound::of(Some(0)).or(Bound::of(None));
-        Self {
-            cpu: any,
-            memory: any,
-            requested_cpu: any,
-            requested_memory: any,
-        }
-    }
-
-    fn or(self, other: Self) -> Self {
-        Self {
-            cpu: self.cpu.or(other.cpu),
-            memory: self.memory.or(other.memory),
-            requested_cpu: self.requested_cpu.or(other.requested_cpu),
-            requested_memory: self.requested_memory.or(other.requested_memory),
-        }
+        Self::from_fn(|_| Bound::of(Some(0)).or(Bound::of(None)))
     }
 }
 
@@ -149,11 +121,13 @@ struct OthersLimit {
 }
 
 impl OthersLimit {
-    fn of(reported: &[(Interval, Bounds)], pick: fn(&Bounds) -> Bound) -> Self {
-        let reported = reported.iter().map(|(time, bounds)| (*time, pick(bounds).own));
+    fn of(reported: &[OtherLimits], meter: Meter) -> Self {
+        let reported = reported
+            .iter()
+            .map(|other| (other.time, other.limits.amount(meter)));
         let unlimited = reported.clone().filter(|(_, own)| own.is_none());
         Self {
-            own: Sweep::of(reported.filter_map(|(time, own)| Some((time, own?.0)))),
+            own: Sweep::of(reported.filter_map(|(time, own)| Some((time, own?)))),
             unlimited: Sweep::of(unlimited.map(|(time, _)| (time, ()))),
         }
     }
@@ -179,34 +153,22 @@ impl Life {
     /// are assumed to have applied from the beginning.
     pub(crate) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
         let held = self.held_bounds();
-        let unrecorded = match self.has_unread_limits() {
-            true => Bounds::unknown(),
-            false => Bounds::of(Share::unlimited()),
-        };
-        let recorded = |moment: i64| held_at(&held, moment).copied().unwrap_or(unrecorded);
+        let unread = Bounds::unknown();
+        let recorded = |moment: i64| held_at(&held, moment).unwrap_or(&unread);
         let unknown = self.unknown_limits.iter().enumerate();
         let mut unknown = Sweep::of(unknown.map(|(place, one)| (one.time, (place, one.time.to))));
-        let reported = self.other_limits.iter();
-        let reported: Vec<_> = reported
-            .map(|other| (other.time, Bounds::of(other.limits)))
-            .collect();
-        let (mut cpu, mut memory) = (
-            OthersLimit::of(&reported, |of| of.cpu),
-            OthersLimit::of(&reported, |of| of.memory),
-        );
-        let mut requested_cpu = OthersLimit::of(&reported, |of| of.requested_cpu);
-        let mut requested_memory = OthersLimit::of(&reported, |of| of.requested_memory);
+        let mut others = PerMeter::from_fn(|meter| OthersLimit::of(&self.other_limits, meter));
         let at = |moment: &i64| {
             // If the limits changed at an unknown time within an interval, the later limits may have applied
             // throughout it.
             let after = unknown.range_at(*moment).map_or(*moment, |((_, end), _)| end);
-            let others = Bounds {
-                cpu: cpu.at(*moment),
-                memory: memory.at(*moment),
-                requested_cpu: requested_cpu.at(*moment),
-                requested_memory: requested_memory.at(*moment),
-            };
-            recorded(*moment).or(recorded(after)).or(others)
+            let (mut bounds, later) = (*recorded(*moment), recorded(after));
+            if after != *moment || !self.other_limits.is_empty() {
+                for meter in Meter::ALL {
+                    bounds[meter] = bounds[meter].or(later[meter]).or(others[meter].at(*moment));
+                }
+            }
+            bounds
         };
         moments.iter().map(at).collect()
     }

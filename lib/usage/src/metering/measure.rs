@@ -1,9 +1,10 @@
 //! Measures a container's usage within a period.
 
-use super::meter::Meter;
+use super::integrator::Integrator;
 use super::used::{Range, Used};
 use crate::collector::watch::Watch;
 use crate::interval::{Interval, merged};
+use crate::meters::{Meter, PerMeter};
 use crate::runs::life::{End, Life};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
@@ -16,18 +17,10 @@ pub struct Measured {
     pub run: Range,
     /// The paused time, in nanoseconds.
     pub paused: Range,
-    /// The CPU limit times the run time, in billionths of a CPU times nanoseconds.
-    pub cpu: Range,
-    /// The memory limit times the run time, in bytes times nanoseconds.
-    pub memory: Range,
-    /// The Kubernetes CPU request times the run time, in billionths of a CPU times nanoseconds.
-    pub requested_cpu: Range,
-    /// The Kubernetes memory request times the run time, in bytes times nanoseconds.
-    pub requested_memory: Range,
-    /// The run time without a CPU limit, in nanoseconds. All of the host's CPUs count during it.
-    pub without_cpu_limit: u128,
-    /// The run time without a memory limit, in nanoseconds. All of the host's memory counts during it.
-    pub without_memory_limit: u128,
+    /// Each meter's amount times the run time in nanoseconds.
+    pub metered: PerMeter<Range>,
+    /// The run time without a limit of each meter, in nanoseconds. The whole host counts during it.
+    pub unlimited: PerMeter<u128>,
     /// The number of runs that began in the period.
     pub starts: u64,
     /// The sum of [`Run::restarts`](crate::Run::restarts) over the runs that began in the period.
@@ -45,16 +38,12 @@ pub struct Measured {
 
 impl AddAssign<&Self> for Measured {
     fn add_assign(&mut self, other: &Self) {
-        self.run += other.run;
+        self.add(&Used {
+            run: other.run,
+            metered: other.metered,
+            unlimited: other.unlimited,
+        });
         self.paused += other.paused;
-        self.cpu += other.cpu;
-        self.memory += other.memory;
-        self.requested_cpu += other.requested_cpu;
-        self.requested_memory += other.requested_memory;
-        self.without_cpu_limit = self.without_cpu_limit.saturating_add(other.without_cpu_limit);
-        self.without_memory_limit = self
-            .without_memory_limit
-            .saturating_add(other.without_memory_limit);
         self.starts += other.starts;
         self.restarts += other.restarts;
         self.runs += other.runs;
@@ -67,21 +56,19 @@ impl AddAssign<&Self> for Measured {
 }
 
 impl Measured {
-    fn add(&mut self, used: Used) {
+    fn add(&mut self, used: &Used) {
         self.run += used.run;
-        self.cpu += used.cpu;
-        self.memory += used.memory;
-        self.requested_cpu += used.requested_cpu;
-        self.requested_memory += used.requested_memory;
-        self.without_cpu_limit += used.without_cpu_limit;
-        self.without_memory_limit += used.without_memory_limit;
+        for meter in Meter::ALL {
+            self.metered[meter] += used.metered[meter];
+            self.unlimited[meter] = self.unlimited[meter].saturating_add(used.unlimited[meter]);
+        }
     }
 }
 
 impl Life {
     /// Measures the container's usage within a period. `watch` has the reports of its collector.
     pub fn measure(&self, period: Interval, watch: &Watch) -> Measured {
-        let (meter, unknown) = (Meter::of(self, watch), self.unknown_times());
+        let (integrator, unknown) = (Integrator::of(self, watch), self.unknown_times());
         // A container engine may report overlapping runs. Their common time counts once.
         let runs = merged(
             self.runs
@@ -91,15 +78,15 @@ impl Life {
         );
         let (mut measured, mut maybe_paused) = (Measured::default(), 0);
         for time in runs.iter().flat_map(|run| run.without(&unknown)) {
-            let reading = meter.read(time);
-            measured.add(reading.all);
+            let reading = integrator.read(time);
+            measured.add(&reading.all);
             maybe_paused += reading.maybe_paused.run.most;
         }
         for time in period.common_with(&unknown) {
-            measured.add(meter.read(time).all.uncertain());
+            measured.add(&integrator.read(time).all.uncertain());
             maybe_paused += u128::from(time.length());
         }
-        let least = self.surely_paused(period, &meter, (&runs, &unknown));
+        let least = self.surely_paused(period, &integrator, (&runs, &unknown));
         measured.paused = Range {
             least,
             most: least + maybe_paused,
@@ -112,7 +99,7 @@ impl Life {
     fn surely_paused(
         &self,
         period: Interval,
-        meter: &Meter<'_>,
+        integrator: &Integrator<'_>,
         (runs, unknown): (&[Interval], &[Interval]),
     ) -> u128 {
         let pauses = self.runs.iter().flat_map(|run| &run.pauses);
@@ -120,7 +107,7 @@ impl Life {
         let sure = |pause: Interval| {
             let maybe_paused = pause
                 .common_with(runs)
-                .map(|time| meter.read(time).maybe_paused.run.most);
+                .map(|time| integrator.read(time).maybe_paused.run.most);
             u128::from(pause.length()) - maybe_paused.sum::<u128>()
         };
         pauses

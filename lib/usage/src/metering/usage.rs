@@ -3,6 +3,7 @@
 use super::measure::Measured;
 use crate::collector::watch::Watch;
 use crate::interval::Interval;
+use crate::meters::Meter;
 use crate::runs::life::{Life, Uncertainty};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_reader::ENTRY_BYTES;
@@ -71,7 +72,9 @@ impl Usage {
             .flatten();
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
-        if life.has_unread_limits() && (measured.cpu.most > 0 || measured.memory.most > 0) {
+        let is_counted_limit =
+            |meter: Meter| !meter.definition().is_request && measured.metered[meter].most > 0;
+        if life.has_unread_limits() && Meter::ALL.into_iter().any(is_counted_limit) {
             group.reasons.insert(Uncertainty::LimitsNotRead);
         }
         let gaps = watch.index().gaps.kinds(&life.runs_with_gaps, self.period);

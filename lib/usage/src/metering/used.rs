@@ -1,7 +1,8 @@
 //! The quantities of usage, each as a range.
 
+use crate::meters::{Meter, PerMeter};
 use borsh::{BorshDeserialize, BorshSerialize};
-use std::ops::{Add, AddAssign, Sub};
+use std::ops::{AddAssign, SubAssign};
 
 /// The usage of an interval, assuming that a container ran throughout it. Paused time counts like running
 /// time.
@@ -9,67 +10,46 @@ use std::ops::{Add, AddAssign, Sub};
 pub struct Used {
     /// The length of the interval, in nanoseconds.
     pub run: Range,
-    /// The CPU limit times the length, in billionths of a CPU times nanoseconds.
-    pub cpu: Range,
-    /// The memory limit times the length, in bytes times nanoseconds.
-    pub memory: Range,
-    /// The Kubernetes CPU request times the length, in billionths of a CPU times nanoseconds.
-    pub requested_cpu: Range,
-    /// The Kubernetes memory request times the length, in bytes times nanoseconds.
-    pub requested_memory: Range,
-    /// Time without a CPU limit, in nanoseconds.
-    pub without_cpu_limit: u128,
-    /// Time without a memory limit, in nanoseconds.
-    pub without_memory_limit: u128,
+    /// Each meter's amount times the length in nanoseconds.
+    pub metered: PerMeter<Range>,
+    /// The time without a limit of each meter, in nanoseconds.
+    pub unlimited: PerMeter<u128>,
 }
 
 impl Used {
     /// Sets the lowest amounts to zero, for a time in which the container may not have run.
     #[must_use]
     pub fn uncertain(mut self) -> Self {
-        for range in [
-            &mut self.run,
-            &mut self.cpu,
-            &mut self.memory,
-            &mut self.requested_cpu,
-            &mut self.requested_memory,
-        ] {
-            range.least = 0;
+        self.run.least = 0;
+        for meter in Meter::ALL {
+            self.metered[meter].least = 0;
         }
         self
     }
 
-    fn combine(self, other: Self, how: fn(u128, u128) -> u128) -> Self {
+    fn combine(&mut self, other: &Self, how: impl Fn(u128, u128) -> u128) {
         let range = |one: Range, other: Range| Range {
             least: how(one.least, other.least),
             most: how(one.most, other.most),
         };
-        Self {
-            run: range(self.run, other.run),
-            cpu: range(self.cpu, other.cpu),
-            memory: range(self.memory, other.memory),
-            requested_cpu: range(self.requested_cpu, other.requested_cpu),
-            requested_memory: range(self.requested_memory, other.requested_memory),
-            without_cpu_limit: how(self.without_cpu_limit, other.without_cpu_limit),
-            without_memory_limit: how(self.without_memory_limit, other.without_memory_limit),
+        self.run = range(self.run, other.run);
+        for meter in Meter::ALL {
+            self.metered[meter] = range(self.metered[meter], other.metered[meter]);
+            self.unlimited[meter] = how(self.unlimited[meter], other.unlimited[meter]);
         }
     }
 }
 
-impl Add for Used {
-    type Output = Self;
-
-    fn add(self, other: Self) -> Self {
-        self.combine(other, u128::saturating_add)
+impl AddAssign<&Self> for Used {
+    fn add_assign(&mut self, other: &Self) {
+        self.combine(other, u128::saturating_add);
     }
 }
 
 /// Subtracts the usage of a part of the same interval.
-impl Sub for Used {
-    type Output = Self;
-
-    fn sub(self, part: Self) -> Self {
-        self.combine(part, u128::saturating_sub)
+impl SubAssign<&Self> for Used {
+    fn sub_assign(&mut self, part: &Self) {
+        self.combine(part, u128::saturating_sub);
     }
 }
 

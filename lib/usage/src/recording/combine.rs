@@ -3,6 +3,7 @@
 
 use super::container::Container;
 use super::key::Key;
+use crate::collector::host::HostResource;
 use crate::collector::watch::Watch;
 use crate::metering::usage::Usage;
 use crate::runs::life::{HostCap, Life};
@@ -146,7 +147,8 @@ fn lift_cap(
 ) {
     if let Some(run) = others_life.runs.last() {
         let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
-        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
+        let is_larger = |resource: HostResource| resource.of(others) > resource.of(own);
+        if !is_same_actor || HostResource::ALL.into_iter().any(is_larger) {
             life.cap = life.cap.min(HostCap::Lowest);
         }
     }

@@ -272,7 +272,7 @@ impl Life {
 pub struct OtherLimits {
     /// The interval in which the limits differ.
     pub time: Interval,
-    /// The other collector's limits. The numbers are 0 where the container has no limit.
+    /// The other collector's limits.
     pub limits: Share,
     /// The other collector, as `ACTOR/NAME`.
     pub recorder: String,

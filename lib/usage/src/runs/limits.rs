@@ -137,7 +137,7 @@ impl LimitHistory {
         self.readings
             .dedup_by(|next, before| next.limits == before.limits);
         // A CPU set can be a long text, so it is parsed only after duplicates are removed.
-        let held = |reading: &LimitReading| (reading.since, reading.limits.as_ref().map(Share::own));
+        let held = |reading: &LimitReading| (reading.since, reading.limits.as_ref().map(Share::of));
         (self.readings.iter().map(held).collect(), unrecorded)
     }
 }

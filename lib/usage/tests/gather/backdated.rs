@@ -3,7 +3,7 @@
 use super::{ACTOR, BEGINNING, DAY, Ledger, SECOND, asked, lines, minute, statement};
 use e2l_ledger::event::logs::{Recording, routine};
 use e2l_ledger::event::{Event, Resources, Stretch, Subject};
-use e2l_usage::{Interval, Measured, Question};
+use e2l_usage::{Interval, Measured, Meter, Question};
 
 const HOUR: i64 = 3600 * SECOND;
 
@@ -54,7 +54,7 @@ fn with_backdated(event: Event) -> Measured {
 }
 
 fn cpu_hours(measured: &Measured) -> u128 {
-    measured.cpu.least / HOUR as u128 / 1_000_000_000
+    measured.metered[Meter::Cpu].least / HOUR as u128 / 1_000_000_000
 }
 
 #[test]

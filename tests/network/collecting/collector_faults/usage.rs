@@ -3,7 +3,7 @@
 use super::fixture::COLLECTOR;
 use super::truth::{Life as TrueLife, Limits, Truth};
 use e2l_event::{Event, EventKind, Observation};
-use e2l_usage::{End, Interval, Life, Measured, Range, Uncertainty, Watch};
+use e2l_usage::{End, Interval, Life, Measured, Meter, Range, Uncertainty, Watch};
 
 /// An event is so much later than what it tells at most, nanoseconds.
 const TOLD_WITHIN: u128 = 1_000_000_000;
@@ -54,12 +54,9 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         let context =
             || format!("{round}: {id}: {measured:#?}, {life:#?}, {true_life:#?}, {history:#?}, {watch:#?}");
         let Measured {
-            run,
-            paused,
-            cpu,
-            memory,
-            ..
+            run, paused, metered, ..
         } = &measured;
+        let (cpu, memory) = (&metered[Meter::Cpu], &metered[Meter::Memory]);
         let cpus = |limits: Limits| {
             if limits.nano_cpus == 0 {
                 host.nano_cpus

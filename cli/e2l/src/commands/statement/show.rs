@@ -11,7 +11,7 @@ use crate::session::Session;
 use e2l_billing::{RunPart, Statement, deed_in_words, shortened};
 use e2l_query::CheckedStatement;
 use e2l_reader::rfc3339;
-use e2l_usage::EventRef;
+use e2l_usage::{EventRef, Meter};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;
@@ -146,9 +146,11 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         }
         .to_owned();
         let limits = Vec::from_iter(part.limits.iter().map(|(since, share)| {
-            let (cpus, memory) = (share.filter(|share| !share.all_cpus), share.filter(|share| !share.all_memory));
-            json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory),
-                "requested_nano_cpus": share.map(|share| share.requested_nano_cpus), "requested_memory": share.map(|share| share.requested_memory) })
+            let mut object = json!({ "since": rfc3339(*since), "is_known": share.is_some() });
+            for meter in Meter::ALL {
+                object[meter.definition().amount_field] = json!(share.and_then(|share| share.amount(meter)));
+            }
+            object
         }));
         // A line with a price per run bills no interval of time, so show the time of the run itself.
         let time = part.time.or(part.run.as_ref().map(|run| run.time));

@@ -7,8 +7,8 @@ use crate::reading::event_view::{EventView, Lines};
 use crate::reading::history::Reader;
 use crate::session::Session;
 use e2l_usage::{
-    COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Uncertainty,
-    line_object, paused, run_fields, run_object,
+    COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, Measured, Meter, Range, Run, Uncertainty,
+    line_object, paused, quantity_fields, run_fields, run_object,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufWriter;
@@ -19,10 +19,6 @@ const LONGEST_GROUP: usize = 512;
 
 /// Nanoseconds of a second.
 const SECOND: u128 = 1_000_000_000;
-/// One GiB-hour, in byte-nanoseconds.
-const GIB_HOUR: u128 = (1 << 30) * 3600 * SECOND;
-/// One CPU-hour, in nano-CPUs times nanoseconds.
-const CPU_HOUR: u128 = SECOND * 3600 * SECOND;
 /// The separator between a lowest and a highest quantity.
 const RANGE: &str = " to ";
 /// A message under the table names at most this many rows or runs.
@@ -33,23 +29,31 @@ const BAR: usize = 10;
 /// Prints one row for each value of the key `by`, such as one for each service.
 pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) -> CliResult<()> {
     let terminal = Terminal::stdout();
-    let has_requests = lines
-        .iter()
-        .any(|line| line.measured.requested_cpu.least > 0 || line.measured.requested_memory.least > 0);
+    let (requests, limits) = requests_and_limits();
+    let is_requested = |line: &Line| {
+        requests
+            .iter()
+            .any(|&meter| line.measured.metered[meter].least > 0)
+    };
+    let has_requests = lines.iter().any(is_requested);
+    let meters = if has_requests {
+        [&requests[..], &limits[..]].concat()
+    } else {
+        limits
+    };
     let mut columns = vec![
         Column::new(title(by)).names(),
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(3),
     ];
-    // If the terminal is too narrow for both, show the Kubernetes resource requests rather than the limits.
-    let limits = ["CPU-HOURS", "GIB-HOURS"].map(|title| Column::new(title).right());
-    match has_requests {
-        true => {
-            columns.extend(["REQ CPU-H", "REQ GIB-H"].map(|title| Column::new(title).right()));
-            columns.extend(limits.map(|column| column.optional(4)));
+    columns.extend(meters.iter().map(|meter| {
+        let column = Column::new(meter.definition().title).right();
+        // If the terminal is too narrow for both, show the Kubernetes requests rather than the limits.
+        match has_requests && !meter.definition().is_request {
+            true => column.optional(4),
+            false => column,
         }
-        false => columns.extend(limits),
-    }
+    }));
     columns.extend([
         Column::new("STARTS").right().optional(5),
         Column::new("FAILED").right().optional(4),
@@ -79,13 +83,11 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
             Cell::new(range(used.run, clock), bounds),
             Cell::from(clock(used.paused.least)),
         ];
-        if has_requests {
-            row.push(Cell::from(hours(used.requested_cpu, CPU_HOUR, 0)));
-            row.push(Cell::from(hours(used.requested_memory, GIB_HOUR, 0)));
-        }
+        row.extend(meters.iter().map(|&meter| {
+            let star = if used.unlimited[meter] > 0 { "*" } else { "" };
+            Cell::from(hours(used, meter) + star)
+        }));
         row.extend([
-            Cell::from(hours(used.cpu, CPU_HOUR, used.without_cpu_limit)),
-            Cell::from(hours(used.memory, GIB_HOUR, used.without_memory_limit)),
             Cell::from(used.starts.to_string()),
             Cell::new(failed.to_string(), style(failed > 0, Style::Bad)),
             Cell::from(used.restarts.to_string()),
@@ -103,15 +105,15 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         &["containers", "recorded_by", "most_at_once"][..],
         &["reasons"][..],
     );
-    let fields = [group, QUANTITY_FIELDS, together, COUNT_FIELDS, reasons].concat();
+    let quantities = quantity_fields(&Meter::ALL);
+    let fields = [group, &quantities[..], together, COUNT_FIELDS, reasons].concat();
     print_list(session.format(), &fields, lines.iter().map(line_object), || table)?;
     if lines.is_empty() {
         session.note("no container is known to have run");
     } else if lines.iter().all(|line| line.group == "-") {
         session.note("no container has this key: try `--by container` or `--by image`");
     }
-    let is_unlimited =
-        |line: &Line| line.measured.without_cpu_limit > 0 || line.measured.without_memory_limit > 0;
+    let is_unlimited = |line: &Line| meters.iter().any(|&meter| line.measured.unlimited[meter] > 0);
     if has_requests {
         session.note(match shows_limits {
             true => "REQ counts requests; CPU-HOURS and GIB-HOURS count limits",
@@ -123,6 +125,13 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     }
     explain(session, &lines);
     Ok(())
+}
+
+/// Returns the meters of Kubernetes requests, and those of limits.
+fn requests_and_limits() -> (Vec<Meter>, Vec<Meter>) {
+    Meter::ALL
+        .into_iter()
+        .partition(|meter| meter.definition().is_request)
 }
 
 /// Returns the title of the column with the values of the key `by`.
@@ -152,15 +161,15 @@ fn explain(session: &Session, lines: &[Line]) {
         session.note(&format!("recorded by {}", Vec::from_iter(actors).join(", ")));
     }
     let mut groups: BTreeMap<Vec<String>, Vec<&str>> = BTreeMap::new();
+    let (_, limits) = requests_and_limits();
     for line in lines {
         let used = &line.measured;
-        let shown = [
-            range(used.run, clock),
-            hours(used.cpu, CPU_HOUR, 0),
-            hours(used.memory, GIB_HOUR, 0),
-        ];
+        let mut shown = limits
+            .iter()
+            .map(|&meter| hours(used, meter))
+            .chain([range(used.run, clock)]);
         // A range that the table rounds away needs no explanation.
-        if shown.iter().any(|text| text.contains(RANGE)) {
+        if shown.any(|text| text.contains(RANGE)) {
             groups.entry(reasons(line)).or_default().push(&line.group);
         }
     }
@@ -330,10 +339,10 @@ pub fn clock(nano: u128) -> String {
     format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
-/// Formats a range in multiples of `unit`, such as [`CPU_HOUR`]. A star marks usage that had no limit.
-fn hours(amount: Range, unit: u128, without_limit: u128) -> String {
-    let star = if without_limit > 0 { "*" } else { "" };
-    range(amount, |amount| thousandths(amount, unit)) + star
+/// Formats a meter's quantity in its unit times hours, such as CPU-hours.
+fn hours(used: &Measured, meter: Meter) -> String {
+    let hour = u128::from(meter.definition().hourly_unit.1) * 3600 * SECOND;
+    range(used.metered[meter], |amount| thousandths(amount, hour))
 }
 
 /// Formats `amount / unit`, rounded to three decimals.
@@ -358,7 +367,9 @@ mod tests {
     fn a_day_is_24_hours() {
         let day = 86_400 * SECOND;
         assert_eq!(clock(day), "24:00:00");
-        assert_eq!(thousandths(CPU_HOUR * 3 / 2, CPU_HOUR), "1.500");
+        let mut used = Measured::default();
+        used.metered[Meter::Cpu].most = 1_500_000_000 * 3600 * SECOND;
+        assert_eq!(hours(&used, Meter::Cpu), "0.000 to 1.500");
         assert_eq!(thousandths(1999 * SECOND, 2000 * SECOND), "1.000");
         assert_eq!(bar(5, 10), "█████");
         assert_eq!(bar(0, 0), "");

@@ -1,18 +1,19 @@
 //! Computes a container's usage over any interval, in logarithmic time.
 //!
-//! A collector can record any number of hosts, gaps and limits. So the meter keeps running totals, and the
-//! usage of an interval is the difference of two totals.
+//! A collector can record any number of hosts, gaps and limits. So the integrator keeps running totals, and
+//! the usage of an interval is the difference of two totals.
 
-use super::bounds::{Bound, Bounds};
-use super::used::{Range, Used};
+use super::bounds::Bounds;
+use super::used::Used;
 use crate::collector::host::{Capacity, elapsed};
 use crate::collector::watch::{Watch, WatchIndex};
 use crate::interval::{Interval, merged};
+use crate::meters::{Meter, Missing};
 use crate::runs::life::{HostCap, Life};
 
 /// The running totals of one container's limits over time, from which the usage of any interval can be read.
 #[derive(Debug)]
-pub struct Meter<'a> {
+pub struct Integrator<'a> {
     index: &'a WatchIndex,
     cap: HostCap,
     /// The intervals with constant limits, sorted by start. The first begins at `i64::MIN`.
@@ -47,8 +48,8 @@ pub struct Reading {
     pub maybe_paused: Used,
 }
 
-impl<'a> Meter<'a> {
-    /// Builds the meter for a container's [`Life`]. `watch` has the reports of the container's collector.
+impl<'a> Integrator<'a> {
+    /// Builds the integrator for a container's [`Life`]. `watch` has the reports of its collector.
     pub fn of(life: &Life, watch: &'a Watch) -> Self {
         let index = watch.index();
         let unknown = merged(life.unknown_pauses.iter().map(|unknown| unknown.time).collect());
@@ -65,7 +66,7 @@ impl<'a> Meter<'a> {
         cuts.sort_unstable();
         cuts.dedup();
         let stages = Vec::with_capacity(cuts.len());
-        let mut meter = Self {
+        let mut integrator = Self {
             index,
             cap: life.cap,
             stages,
@@ -76,24 +77,23 @@ impl<'a> Meter<'a> {
                 (false, true) => Pauses::KnownOutsideGaps,
                 (false, false) => Pauses::Known,
             };
-            let before = meter.until(since);
-            meter.stages.push(Stage {
+            let before = integrator.until(since);
+            integrator.stages.push(Stage {
                 since,
                 bounds,
                 pauses,
                 before,
             });
         }
-        meter
+        integrator
     }
 
     /// Returns the usage of an interval, assuming that the container ran throughout it.
     pub fn read(&self, time: Interval) -> Reading {
-        let (start, end) = (self.until(time.from), self.until(time.to));
-        Reading {
-            all: end.all - start.all,
-            maybe_paused: end.maybe_paused - start.maybe_paused,
-        }
+        let (start, mut reading) = (self.until(time.from), self.until(time.to));
+        reading.all -= &start.all;
+        reading.maybe_paused -= &start.maybe_paused;
+        reading
     }
 
     /// Returns the totals of all time before `moment`.
@@ -103,40 +103,36 @@ impl<'a> Meter<'a> {
             return Reading::default();
         };
         let all = self.used(
-            stage.bounds,
+            &stage.bounds,
             &self.index.always,
             elapsed(stage.since)..elapsed(moment),
         );
-        let maybe_paused = match stage.pauses {
-            Pauses::Known => Used::default(),
+        let mut reading = stage.before;
+        reading.all += &all;
+        match stage.pauses {
+            Pauses::Known => {}
             Pauses::KnownOutsideGaps => {
                 let [from, to] = [stage.since, moment].map(|at| self.index.gaps.length_before(at));
-                self.used(stage.bounds, &self.index.in_gaps, from..to)
+                reading.maybe_paused += &self.used(&stage.bounds, &self.index.in_gaps, from..to);
             }
-            Pauses::Unknown => all,
-        };
-        Reading {
-            all: stage.before.all + all,
-            maybe_paused: stage.before.maybe_paused + maybe_paused,
+            Pauses::Unknown => reading.maybe_paused += &all,
         }
+        reading
     }
 
     /// Returns the usage of `time` under constant limits. `time` is a range on the time axis of `host`.
-    fn used(&self, bounds: Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
+    fn used(&self, bounds: &Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
         let length = u128::from(time.end - time.start);
-        let unlimited = |bound: Bound| if bound.may_be_unlimited { length } else { 0 };
-        Used {
-            run: Range {
-                least: length,
-                most: length,
-            },
-            cpu: bounds.cpu.sum(&host.cpu, &time, self.cap),
-            memory: bounds.memory.sum(&host.memory, &time, self.cap),
-            requested_cpu: bounds.requested_cpu.sum(&host.cpu, &time, self.cap),
-            requested_memory: bounds.requested_memory.sum(&host.memory, &time, self.cap),
-            without_cpu_limit: unlimited(bounds.cpu),
-            without_memory_limit: unlimited(bounds.memory),
+        let mut used = Used::default();
+        (used.run.least, used.run.most) = (length, length);
+        for meter in Meter::ALL {
+            let (row, bound) = (meter.definition(), bounds[meter]);
+            used.metered[meter] = bound.sum(host.get(row.capped_by), &time, self.cap);
+            if bound.may_be_unlimited && row.missing != Missing::Zero {
+                used.unlimited[meter] = length;
+            }
         }
+        used
     }
 }
 

@@ -1,0 +1,83 @@
+//! The table of units: what a tariff line counts, how much of that is one unit, and the unit's name.
+//!
+//! The names are part of a bill's bytes: changing one needs a new version of the statement file.
+
+use billing_terms::{Basis, Unit};
+use e2l_usage::Meter;
+
+/// Nanoseconds per second.
+pub const SECOND: u64 = 1_000_000_000;
+/// Nanoseconds per hour.
+const HOUR: u64 = 3600 * SECOND;
+/// One CPU, in billionths of a CPU.
+const CPU: u64 = 1_000_000_000;
+const GB: u64 = 1_000_000_000;
+const GIB: u64 = 1 << 30;
+
+/// What a unit counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Counted {
+    RunTime,
+    /// The meter's amount times the run time.
+    Metered(Meter),
+    Starts,
+    Containers,
+    Months,
+}
+
+/// A row of the table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnitDefinition {
+    name: &'static str,
+    pub counts: Counted,
+    /// The meter's amount in one unit; 1 for a unit without a meter.
+    amount: u64,
+    /// The run time in one unit, in nanoseconds; 1 for a unit that counts no run time.
+    pub time: u64,
+}
+
+impl UnitDefinition {
+    /// Returns the row of a line's unit and basis.
+    pub fn of(unit: Unit, basis: Basis) -> Self {
+        let by_basis = |limit, request| match basis {
+            Basis::Limits => Counted::Metered(limit),
+            Basis::Requests => Counted::Metered(request),
+        };
+        let cpu = by_basis(Meter::Cpu, Meter::RequestedCpu);
+        let memory = by_basis(Meter::Memory, Meter::RequestedMemory);
+        let (name, counts, amount, time) = match unit {
+            Unit::Second => ("second", Counted::RunTime, 1, SECOND),
+            Unit::Hour => ("hour", Counted::RunTime, 1, HOUR),
+            Unit::CpuSecond => ("CPU-second", cpu, CPU, SECOND),
+            Unit::CpuHour => ("CPU-hour", cpu, CPU, HOUR),
+            Unit::GbSecond => ("GB-second", memory, GB, SECOND),
+            Unit::GbHour => ("GB-hour", memory, GB, HOUR),
+            Unit::GibSecond => ("GiB-second", memory, GIB, SECOND),
+            Unit::GibHour => ("GiB-hour", memory, GIB, HOUR),
+            Unit::Start => ("start", Counted::Starts, 1, 1),
+            Unit::Container => ("container", Counted::Containers, 1, 1),
+            Unit::Month => ("month", Counted::Months, 1, 1),
+        };
+        Self {
+            name,
+            counts,
+            amount,
+            time,
+        }
+    }
+
+    /// Returns the number of integer subunits in one unit. A meter's subunit is an amount of 1 for one
+    /// nanosecond.
+    pub fn divisor(self) -> u128 {
+        u128::from(self.amount) * u128::from(self.time)
+    }
+}
+
+/// Returns a unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
+pub fn unit_name(unit: Unit, basis: Basis) -> String {
+    let name = UnitDefinition::of(unit, basis).name;
+    match basis {
+        Basis::Limits => name.to_owned(),
+        Basis::Requests => format!("requested {name}"),
+    }
+}
