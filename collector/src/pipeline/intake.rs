@@ -9,7 +9,7 @@ use crate::events::recent::fingerprint;
 use crate::reconcile::{self, Context};
 use crate::recording::{self, Recorded, Recorder};
 use crate::source::{EngineState, Sourced};
-use e2l_ledger::event::labels::RELABEL_ACTION;
+use e2l_ledger::Action;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
 impl Pipeline {
@@ -47,7 +47,7 @@ impl Pipeline {
                 return;
             }
             last_id.clone_from(&event.actor_id);
-            if event.action != RELABEL_ACTION {
+            if Action::of(&event.action) != Action::Relabel {
                 tracing::warn!(
                     kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
                     "the container engine's state shows a missed event: it is inferred"
@@ -125,7 +125,9 @@ impl Pipeline {
         }
         oom::judge(&mut event);
         self.labels.apply(&mut event, self.options.limits.event_bytes);
-        if event.action == RELABEL_ACTION || self.spool.recorded().container(&event.actor_id).is_none() {
+        if Action::of(&event.action) == Action::Relabel
+            || self.spool.recorded().container(&event.actor_id).is_none()
+        {
             self.labels.mark(&mut event);
         }
         if !is_recorded(&mut self.recorder, &self.stats, &mut event) {

@@ -9,14 +9,23 @@
 //! Skipped events are counted in an attribute, not recorded as a gap. A gap would make the container's run
 //! time uncertain, so a customer could lower its bill by flooding the collector.
 
+use e2l_ledger::Action;
 use e2l_ledger::attributes::THROTTLED;
 use e2l_ledger::event::{Event, EventKind, Observation};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 /// Actions that are never skipped. Usage, bills and searches by name depend on them.
-const ESSENTIAL: [&str; 9] = [
-    "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update", "rename",
+const ESSENTIAL: [Action; 9] = [
+    Action::Create,
+    Action::Start,
+    Action::Die,
+    Action::Inspect,
+    Action::Destroy,
+    Action::Pause,
+    Action::Unpause,
+    Action::Update,
+    Action::Rename,
 ];
 /// Estimated bytes of quota that an event's transaction and writes take, besides the event itself.
 const OVERHEAD: u64 = 1 << 10;
@@ -137,7 +146,7 @@ impl Throttle {
                 event.attributes.insert(THROTTLED.to_owned(), skipped.to_string());
             }
         }
-        if self.pressure != Pressure::Normal && event.action != "destroy" {
+        if self.pressure != Pressure::Normal && Action::of(&event.action) != Action::Destroy {
             self.track(event.actor_id.clone(), allowance);
         }
         verdict
@@ -157,7 +166,7 @@ pub fn cost(event: &Event) -> u64 {
 }
 
 fn is_essential(event: &Event) -> bool {
-    event.observation != Observation::Observed || ESSENTIAL.contains(&event.action.as_str())
+    event.observation != Observation::Observed || ESSENTIAL.contains(&Action::of(&event.action))
 }
 
 #[cfg(test)]

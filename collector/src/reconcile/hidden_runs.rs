@@ -8,13 +8,14 @@ use super::Known;
 use super::containers::RUNS_NOT_READ;
 use super::known::RUN;
 use crate::events::gap;
+use e2l_ledger::Action;
 use e2l_ledger::event::Event;
 use std::ops::Range;
 
 /// Inserts the [gap](gap_before) before each `destroy` among inferred events, where one is needed.
 pub fn with_gaps_before_removals(known: &Known, inferred: Vec<Event>) -> Vec<Event> {
     let with_gap = |event: Event| {
-        let gap = (event.action == "destroy").then(|| gap_before(known, &event, None));
+        let gap = (Action::of(&event.action) == Action::Destroy).then(|| gap_before(known, &event, None));
         gap.flatten().into_iter().chain([event])
     };
     inferred.into_iter().flat_map(with_gap).collect()
@@ -31,12 +32,12 @@ pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) 
     let unread = known.unread(id)?;
     let was_running = known.container(id).is_some_and(|entry| entry.phase.is_alive());
     let started = event.facts.as_ref().and_then(|facts| facts.started_nano);
-    let possible = match (event.action.as_str(), was_running, started) {
-        ("start", false, _) => ended_runs.unwrap_or(anytime),
+    let possible = match (Action::of(&event.action), was_running, started) {
+        (Action::Start, false, _) => ended_runs.unwrap_or(anytime),
         // Without a start time, this `die` may end a later run than the recorded one.
-        ("die", true, None) => anytime,
+        (Action::Die, true, None) => anytime,
         // The removal of a running container needs no gap here, because that run's end is unknown anyway.
-        ("destroy", false, _) => anytime,
+        (Action::Destroy, false, _) => anytime,
         _ => return None,
     };
     let from = unread.start.max(possible.start);

@@ -5,8 +5,8 @@
 
 use super::{Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::Action;
 use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT};
-use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -266,7 +266,8 @@ impl Known {
         }
         let id = &event.actor_id;
         let Some(container) = self.containers.get(id) else {
-            return event.action == "destroy" && self.removed_of(id).is_some_and(|removed| removed.inferred);
+            return Action::of(&event.action) == Action::Destroy
+                && self.removed_of(id).is_some_and(|removed| removed.inferred);
         };
         let facts = event.facts.as_ref();
         // If the event has no inspected time, it is a duplicate if the container is already in that phase. A
@@ -274,17 +275,17 @@ impl Known {
         let repeats = |moment: Option<Moment>, fact: Option<i64>, in_phase: bool| {
             moment.is_some_and(|moment| moment.inferred && fact.map_or(in_phase, |fact| moment.is(fact)))
         };
-        match event.action.as_str() {
+        match Action::of(&event.action) {
             // containerd ids can be reused, so a much later `create` belongs to a new container.
-            "create" if is_of_containerd(id) => {
+            Action::Create if is_of_containerd(id) => {
                 container.inferred && event.time_nano <= container.last_nano.saturating_add(LOGGED_WITHIN)
             }
-            "create" => container.inferred,
-            "start" => {
+            Action::Create => container.inferred,
+            Action::Start => {
                 let fact = facts.and_then(|facts| facts.started_nano);
                 repeats(container.started, fact, container.phase.is_alive())
             }
-            "die" => {
+            Action::Die => {
                 let fact = facts.and_then(|facts| facts.finished_nano);
                 repeats(container.finished, fact, container.phase == Phase::Dead)
             }
@@ -294,10 +295,11 @@ impl Known {
 
     fn has_inferred_of_service(&self, event: &Event) -> bool {
         match self.services.get(&event.actor_id) {
-            Some(service) if event.action == "create" => service.created_inferred,
+            Some(service) if Action::of(&event.action) == Action::Create => service.created_inferred,
             Some(service) => service.inferred && service.updated_nano == event.time_nano,
             None => {
-                event.action == "remove" && self.removed_of(&event.actor_id).is_some_and(|gone| gone.inferred)
+                Action::of(&event.action) == Action::Remove
+                    && self.removed_of(&event.actor_id).is_some_and(|gone| gone.inferred)
             }
         }
     }
@@ -385,16 +387,22 @@ impl Known {
         {
             self.limits.insert(id.clone(), resources.clone());
         }
-        match event.action.as_str() {
-            "destroy" => {
+        let action = Action::of(&event.action);
+        match action {
+            Action::Destroy => {
                 self.limits.remove(id);
                 if self.containers.remove(id).is_some() {
                     self.note_removed(id, inferred);
                 }
                 return;
             }
-            "create" | "start" | "die" | "pause" | "unpause" | "inspect" => {}
-            RELABEL_ACTION => {
+            Action::Create
+            | Action::Start
+            | Action::Die
+            | Action::Pause
+            | Action::Unpause
+            | Action::Inspect => {}
+            Action::Relabel => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.labels_from = labels_from(event);
                     container.lacks_pod = false;
@@ -410,13 +418,13 @@ impl Known {
             }
         }
         if let Some(container) = self.containers.get_mut(id) {
-            if event.action == "start" {
+            if action == Action::Start {
                 container.described_nano = event.received_nano;
             }
             return container.note(event, inferred);
         }
         self.make_room();
-        let mut container = Container::new(inferred && event.action == "create", labels_from(event));
+        let mut container = Container::new(inferred && action == Action::Create, labels_from(event));
         container.lacks_pod = event.attributes.contains_key(MISSING);
         container.described_nano = event.received_nano;
         container.note(event, inferred);
@@ -445,7 +453,7 @@ impl Known {
     fn note_service(&mut self, event: &Event) {
         let id = &event.actor_id;
         let inferred = event.observation == Observation::Inferred;
-        if event.action == "remove" {
+        if Action::of(&event.action) == Action::Remove {
             if self.services.remove(id).is_some() {
                 self.note_removed(id, inferred);
             }
@@ -504,7 +512,7 @@ impl Service {
         Self {
             updated_nano: event.time_nano,
             inferred,
-            created_inferred: inferred && event.action == "create",
+            created_inferred: inferred && Action::of(&event.action) == Action::Create,
             late_event_nano: None,
             read: 0,
         }
@@ -515,7 +523,7 @@ impl Service {
             self.late_event_nano = Some(event.time_nano);
             return;
         }
-        if event.action == "create" {
+        if Action::of(&event.action) == Action::Create {
             self.created_inferred = inferred;
         }
         self.updated_nano = event.time_nano;
@@ -549,8 +557,8 @@ impl Container {
             inferred,
         };
         let facts = event.facts.clone().unwrap_or_default();
-        match event.action.as_str() {
-            "start" => {
+        match Action::of(&event.action) {
+            Action::Start => {
                 self.phase = Phase::Runs;
                 self.started = Some(moment(facts.started_nano));
                 self.run = event
@@ -560,27 +568,27 @@ impl Container {
                     .cloned();
             }
             // Ignore a late `die` of an earlier run.
-            "die"
+            Action::Die
                 if self.run.is_some()
                     && event
                         .attributes
                         .get(RUN)
                         .is_some_and(|run| self.run.as_ref() != Some(run)) => {}
-            "die" => {
+            Action::Die => {
                 self.phase = Phase::Dead;
                 self.run = event.attributes.get(RESTART_COUNT).cloned().or(self.run.take());
                 self.finished = Some(moment(facts.finished_nano));
                 self.correct_start(facts.started_nano);
             }
-            "inspect" => {
+            Action::Inspect => {
                 self.finished = Some(moment(facts.finished_nano));
                 self.correct_start(facts.started_nano);
             }
-            "pause" => self.phase = Phase::Paused,
-            "unpause" => self.phase = Phase::Runs,
+            Action::Pause => self.phase = Phase::Paused,
+            Action::Unpause => self.phase = Phase::Runs,
             _ => {}
         }
-        if matches!(event.action.as_str(), "start" | "die") {
+        if matches!(Action::of(&event.action), Action::Start | Action::Die) {
             self.unread = None;
         }
         self.last_nano = event.time_nano;

@@ -21,6 +21,7 @@ pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase
 pub use known::{Container, Known, Limits};
 pub use narrowing::narrow_gap;
 
+use e2l_ledger::Action;
 use e2l_ledger::attributes::{IMAGE_LABELS, MISSING};
 use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
@@ -154,9 +155,9 @@ pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_
     }
     let id = &event.actor_id;
     let entry = || known.container(id);
-    let missed = match event.action.as_str() {
-        "die" => entry().map(|entry| containers::before_death(entry, event, now_nano)),
-        "create" if is_of_containerd(id) => entry()
+    let missed = match Action::of(&event.action) {
+        Action::Die => entry().map(|entry| containers::before_death(entry, event, now_nano)),
+        Action::Create if is_of_containerd(id) => entry()
             .filter(|entry| entry.last_nano < event.time_nano)
             .map(|entry| containers::gone(id, entry, event.time_nano, now_nano)),
         _ => None,

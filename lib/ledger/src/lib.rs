@@ -21,7 +21,9 @@
 //! | `block` | [`SignedProposal`], [`Block`], [`Vote`], [`Genesis`] |
 //! | [`governance`] | governance proposals, their votes, and resumes |
 //! | [`proof`] | the trust anchor, and all proofs that start from it |
-//! | [`swarm`] | checks of Swarm labels against managers' reports; uses no other module |
+//! | [`swarm`] | checks of Swarm labels against managers' reports; uses only [`Action`] |
+//!
+//! Rules about events match on an [`Action`].
 //!
 //! # Example
 //!
@@ -40,6 +42,7 @@
 //! assert!(!proof.verify(&root, &key, Some(&Domain::Value.hash(b"43"))));
 //! ```
 
+mod action;
 pub mod attributes;
 mod block;
 mod config;
@@ -51,6 +54,7 @@ pub mod proof;
 mod state;
 pub mod swarm;
 
+pub use action::Action;
 pub use block::{
     Approval, Block, EnvelopeOutcome, Genesis, GenesisError, GenesisFile, Header, InspectedProposal,
     PackedProposal, PackedProposalError, ProposalError, ProposalHeader, SignedProposal, SignedVote,

@@ -4,6 +4,7 @@ use crate::tariff::label_days::LabelDays;
 use crate::tariff::measure::Quantity;
 use crate::tariff::terms::{PricedLine, Terms};
 use billing_terms::Unit;
+use e2l_ledger::Action;
 use e2l_usage::{
     Container, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
     continued_life, merged,
@@ -104,9 +105,9 @@ impl<'a> ContainerUsage<'a> {
 fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'a EventRef> {
     let from = run.time.from.saturating_sub(REPORTED_WITHIN);
     let events = container.deciding_events(Interval::new(from, next.max(run.time.from.saturating_add(1))));
-    let reports = |event: &&EventRef| match event.action.as_str() {
-        "start" => true,
-        "die" | "inspect" => event.time_nano >= run.time.to.saturating_sub(REPORTED_WITHIN),
+    let reports = |event: &&EventRef| match Action::of(&event.action) {
+        Action::Start => true,
+        Action::Die | Action::Inspect => event.time_nano >= run.time.to.saturating_sub(REPORTED_WITHIN),
         _ => false,
     };
     events.iter().filter(reports).min_by_key(|event| event.height)

@@ -1,5 +1,6 @@
 //! A container's claim, by its labels, to be a Swarm task.
 
+use crate::Action;
 use e2l_event::labels::{SWARM_NODE_ID, SWARM_SERVICE_ID, SWARM_TASK_ID};
 
 /// A container's claim, by its labels, to be a Swarm task.
@@ -52,14 +53,16 @@ impl Life {
     /// starts. Returns `None` if there is no other event.
     pub fn of<'a>(events: impl IntoIterator<Item = (&'a str, i64, i64)>) -> Option<Self> {
         let mut life: Option<Self> = None;
-        for (action, time_nano, block_time_nano) in
-            events.into_iter().filter(|(action, ..)| *action != "create")
-        {
+        for (action, time_nano, block_time_nano) in events {
+            let action = Action::of(action);
+            if action == Action::Create {
+                continue;
+            }
             let life = life.get_or_insert(Self {
                 from_nano: time_nano.max(block_time_nano),
                 to_nano: None,
             });
-            if matches!(action, "die" | "destroy") && life.to_nano.is_none() {
+            if matches!(action, Action::Die | Action::Destroy) && life.to_nano.is_none() {
                 life.to_nano = Some(time_nano.min(block_time_nano));
             }
         }

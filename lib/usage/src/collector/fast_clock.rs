@@ -5,6 +5,7 @@
 //! alone is not enough, because a leader can backdate blocks. The later report alone is not enough, because
 //! the clock may have been wrong only then.
 
+use e2l_ledger::Action;
 use e2l_ledger::event::Event;
 
 /// A collector's report whose time may need correcting.
@@ -37,7 +38,7 @@ impl FastClock {
     pub fn note(&mut self, event: &Event, report: Option<Report>, block_time_nano: i64) {
         // A collector records `clock` when its clock jumps, and `engine` after each start. Heartbeats must
         // not serve as the later report, because readers may skip them.
-        if let ("clock" | "engine", Some(last)) = (event.action.as_str(), self.0.last_mut()) {
+        if let (Action::Clock | Action::Engine, Some(last)) = (Action::of(&event.action), self.0.last_mut()) {
             last.later_nano = last.later_nano.min(event.received_nano);
         }
         let ahead = report.filter(|_| event.received_nano > block_time_nano);

@@ -3,15 +3,15 @@
 use crate::collector::recorder::Recorder;
 use crate::recording::container::Container;
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::Action;
 use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT, RESTART_COUNT};
-use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes that can change, and so are stored for a container's later events too. All other attributes
 /// only repeat those of its first event.
 const CHANGING: [&str; 4] = ["name", "exitCode", REFUSED_AT, RESTART_COUNT];
 /// The actions that do not affect a container's runs.
-const IGNORED_ACTIONS: [&str; 2] = ["kill", "stop"];
+const IGNORED_ACTIONS: [Action; 2] = [Action::Kill, Action::Stop];
 
 /// One collector's events of one container on one day, reduced to what usage needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -80,7 +80,8 @@ impl DayEvents {
     pub fn push(&mut self, mut event: Event) -> u64 {
         let (before, is_of_container) = (self.events.len(), event.kind == EventKind::Container);
         let is_probe = is_of_container && is_probe(&event.action);
-        let describes_again = event.action == RELABEL_ACTION || event.attributes.contains_key(LABELS_FROM);
+        let describes_again =
+            Action::of(&event.action) == Action::Relabel || event.attributes.contains_key(LABELS_FROM);
         if self.is_described && is_of_container && !describes_again {
             event
                 .attributes
@@ -90,7 +91,7 @@ impl DayEvents {
         // labels.
         self.is_described |= is_of_container && !is_probe && event.attributes.contains_key("image");
         // `die` says when the run ended: `kill` and `stop` add nothing to that.
-        if before > 0 && !self.is_after_gap && IGNORED_ACTIONS.contains(&event.action.as_str()) {
+        if before > 0 && !self.is_after_gap && IGNORED_ACTIONS.contains(&Action::of(&event.action)) {
             return 0;
         }
         self.is_after_gap = event.observation == Observation::Gap;

@@ -9,7 +9,7 @@ use crate::interval::time_of;
 use crate::meters::Meter;
 use e2l_ledger::event::logs::{collectors, days, of_day};
 use e2l_ledger::event::{Day, Event};
-use e2l_ledger::{Domain, LogEntry, LogHead};
+use e2l_ledger::{Action, Domain, LogEntry, LogHead};
 use e2l_reader::{ENTRY_BYTES, Source};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
@@ -322,7 +322,7 @@ impl<S: Source> Gatherer<'_, S> {
 /// Returns the collector and the container id, if the entry reports that a container started before `moment`.
 fn start_before(entry: &LogEntry, moment: i64) -> Option<(Recorder, String)> {
     let event = Event::decode(&entry.value).ok()?;
-    let is_before = event.action == "start" && event.facts?.started_nano? < moment;
+    let is_before = Action::of(&event.action) == Action::Start && event.facts?.started_nano? < moment;
     (is_before && is_container(&event.actor_id))
         .then(|| (Recorder::from(&*entry.provenance.sender), event.actor_id))
 }

@@ -6,9 +6,9 @@ use crate::interval::{Interval, limit_probe, merged};
 use crate::recording::container::{Container, EventRef};
 use crate::recording::{duplicates, event_order, reused_ids};
 use crate::runs::life_events::is_sign_of_life;
-use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::{Day, Event};
+use e2l_ledger::{Action, LogEntry};
 use e2l_reader::{Source, Unproven, decoded_size};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,15 @@ const LISTED_PER_ID: u64 = 16;
 /// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
 /// The actions that affect a container's usage.
-const USAGE_ACTIONS: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
+const USAGE_ACTIONS: [Action; 7] = [
+    Action::Start,
+    Action::Die,
+    Action::Inspect,
+    Action::Pause,
+    Action::Unpause,
+    Action::Update,
+    Action::Gap,
+];
 
 impl<S: Source> Gatherer<'_, S> {
     /// Drops the ids that their collector has never recorded. This check is made only for actors with more
@@ -182,7 +190,7 @@ fn whole(
     let deciding = events
         .iter()
         .zip(entries)
-        .filter(|((_, event), _)| USAGE_ACTIONS.contains(&event.action.as_str()));
+        .filter(|((_, event), _)| USAGE_ACTIONS.contains(&Action::of(&event.action)));
     let deciding = deciding.map(|((_, event), entry)| EventRef {
         action: event.action.clone(),
         time_nano: event.time_nano,

@@ -7,10 +7,10 @@ use crate::days::summary::is_container;
 use crate::interval::LedgerPlace;
 use crate::recording::event_order::{first_place, place};
 use crate::text::shortened;
-use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::event::report::Inventory;
 use e2l_ledger::event::{Event, EventKind, EventRef};
+use e2l_ledger::{Action, LogEntry};
 use e2l_reader::{ENTRY_BYTES, LogRead, Source, Unproven};
 use futures::future::{try_join, try_join_all};
 use futures::{StreamExt, TryStreamExt};
@@ -172,8 +172,13 @@ impl<S: Source> Gatherer<'_, S> {
 fn affects_running(encoded: &[u8]) -> bool {
     let event = EventRef::of(encoded).and_then(Result::ok);
     matches!(
-        event.map(|event| (event.kind, event.action)),
-        Some((EventKind::Container, "start" | "die" | "destroy") | (EventKind::Collector, Inventory::ACTION))
+        event.map(|event| (event.kind, Action::of(event.action))),
+        Some(
+            (
+                EventKind::Container,
+                Action::Start | Action::Die | Action::Destroy
+            ) | (EventKind::Collector, Action::Inventory)
+        )
     )
 }
 
@@ -213,18 +218,18 @@ impl Scan {
         let Some(Ok(glance)) = EventRef::of(&entry.value) else {
             return Ok(());
         };
-        match (glance.kind, glance.action) {
-            (EventKind::Container, "die" | "destroy") => {
+        match (glance.kind, Action::of(glance.action)) {
+            (EventKind::Container, Action::Die | Action::Destroy) => {
                 self.set(glance.actor_id, recorder, (first_place(entry), State::Ended))
             }
-            (EventKind::Container, "start") => {
+            (EventKind::Container, Action::Start) => {
                 let started = Event::decode(&entry.value)?
                     .facts
                     .and_then(|facts| facts.started_nano);
                 let state = State::Started(started.or(Some(glance.time_nano)));
                 self.set(glance.actor_id, recorder, (first_place(entry), state));
             }
-            (EventKind::Collector, Inventory::ACTION) => {
+            (EventKind::Collector, Action::Inventory) => {
                 let inventory = Inventory::from_attributes(&Event::decode(&entry.value)?.attributes);
                 self.inventory(recorder, first_place(entry), &inventory);
             }

@@ -12,7 +12,7 @@ use e2l_ledger::event::labels::answers_to;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, EventRef, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
-use e2l_ledger::{LogEntry, Member};
+use e2l_ledger::{Action, LogEntry, Member};
 use e2l_reader::{ENTRY_BYTES, LogRead, MemoryUse, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeMap;
@@ -75,7 +75,7 @@ impl Summary for Objects {
         let place = (entry.provenance.height, entry.provenance.index);
         // Gaps count too: a gap may be all that is known of a container.
         if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
-            let old_name = attribute("oldName").filter(|_| event.action == "rename");
+            let old_name = attribute("oldName").filter(|_| Action::of(event.action) == Action::Rename);
             for name in old_name
                 .map(|old| old.trim_start_matches('/'))
                 .into_iter()

@@ -8,8 +8,8 @@ use crate::interval::{DAY, Interval, latest_nano, merged};
 use crate::recording::container::Container;
 use crate::recording::event_order;
 use crate::recording::event_order::Overtaken;
-use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, Observation};
+use e2l_ledger::{Action, LogEntry};
 use e2l_reader::{ENTRY_BYTES, Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -209,7 +209,7 @@ impl<'a> WatchBuilder<'a> {
         }
         let block_time_nano = entry.provenance.block_time_nano;
         event.time_nano = event.time_nano.min(latest_nano(block_time_nano));
-        if event.action == "engine" {
+        if Action::of(&event.action) == Action::Engine {
             // Keep the host reports in ledger order, even if the collector's clock was set back.
             self.engine_nano = self.engine_nano.max(event.time_nano);
             event.time_nano = self.engine_nano;

@@ -9,11 +9,11 @@ use crate::interval::Interval;
 use crate::runs::life::Life;
 use crate::runs::life_events::LifeEvents;
 use crate::text::shortened;
-use e2l_ledger::Digest;
 use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, MISSING, REFUSED_AT};
-use e2l_ledger::event::labels::{Placement, RELABEL_ACTION, RESERVED, is_always_recorded};
+use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
+use e2l_ledger::{Action, Digest};
 use e2l_reader::ENTRY_BYTES;
 
 /// Length of the short container ids that container engines print, in characters.
@@ -101,7 +101,7 @@ impl Container {
             probes: 0,
             skipped: 0,
             deciding: Vec::new(),
-            is_from_start: first.kind == EventKind::Container && first.action == "create",
+            is_from_start: first.kind == EventKind::Container && Action::of(&first.action) == Action::Create,
         }
     }
 
@@ -124,7 +124,7 @@ impl Container {
                 return;
             }
         }
-        let completes = event.action == RELABEL_ACTION && self.described.get(MISSING).is_some();
+        let completes = Action::of(&event.action) == Action::Relabel && self.described.get(MISSING).is_some();
         if (self.described.is_empty() || completes) && event.attributes.contains_key("image") {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();

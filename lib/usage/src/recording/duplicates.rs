@@ -2,19 +2,27 @@
 //! again.
 
 use crate::runs::life_events::REPORT_DELAY;
-use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, EventKind, Observation};
+use e2l_ledger::{Action, LogEntry};
 use e2l_reader::Unproven;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The actions whose duplicates could change usage.
-const ACTIONS: [&str; 8] = [
-    "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update",
+const ACTIONS: [Action; 8] = [
+    Action::Create,
+    Action::Start,
+    Action::Die,
+    Action::Inspect,
+    Action::Destroy,
+    Action::Pause,
+    Action::Unpause,
+    Action::Update,
 ];
 
 /// Returns the index of a container event's action in [`ACTIONS`].
 fn action_of(event: &Event) -> Option<usize> {
-    let index = ACTIONS.iter().position(|known| *known == event.action);
+    let action = Action::of(&event.action);
+    let index = ACTIONS.iter().position(|known| *known == action);
     index.filter(|_| event.kind == EventKind::Container)
 }
 
@@ -83,9 +91,9 @@ impl DuplicateSearch {
         // before the latest start too, so check both.
         let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
             && self.latest_start < event.received_nano;
-        match event.action.as_str() {
-            "start" => self.latest_start = self.latest_start.max(event.time_nano),
-            "die" if !names_start && is_replayed => {
+        match Action::of(&event.action) {
+            Action::Start => self.latest_start = self.latest_start.max(event.time_nano),
+            Action::Die if !names_start && is_replayed => {
                 self.ends_of_earlier_runs.push(position);
             }
             _ => {}

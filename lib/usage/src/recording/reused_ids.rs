@@ -3,8 +3,8 @@
 //! containerd lets a new container take the id of a removed one. Both are then in one history, but each has
 //! its own labels and image.
 
-use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, EventKind, Subject};
+use e2l_ledger::{Action, LogEntry};
 use e2l_reader::Unproven;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -24,9 +24,9 @@ impl ReuseDetector {
     /// Checks the next event, and returns whether it begins another container. After a `destroy`, that is the
     /// next `create`, or the next `start` if the collector has missed the `create`.
     pub fn begins_another(&mut self, event: &Event) -> bool {
-        match (event.kind, event.action.as_str()) {
-            (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
-            (EventKind::Container, "destroy") => {
+        match (event.kind, Action::of(&event.action)) {
+            (EventKind::Container, Action::Create | Action::Start) => std::mem::take(&mut self.is_removed),
+            (EventKind::Container, Action::Destroy) => {
                 self.is_removed = true;
                 false
             }

@@ -5,6 +5,7 @@ use super::life::{End, Life, Run, Uncertainty, Unknown};
 use super::limits::LimitHistory;
 use crate::collector::watch::{Loss, Watch};
 use crate::interval::{Interval, LedgerPlace, merged};
+use e2l_ledger::Action;
 use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
@@ -133,25 +134,26 @@ impl LifeEvents {
         }
         let none = Facts::default();
         let facts = event.facts.as_ref().unwrap_or(&none);
+        let action = Action::of(&event.action);
         if self.first.is_none() {
             self.first = Some(event.time_nano);
-            self.is_from_creation = event.action == "create";
+            self.is_from_creation = action == Action::Create;
         }
-        match event.action.as_str() {
-            "start" => self.start(event, facts),
-            "die" | "inspect" => self.end(event, facts),
-            "pause" | "unpause" => self.pause(event),
-            "update" => {
+        match action {
+            Action::Start => self.start(event, facts),
+            Action::Die | Action::Inspect => self.end(event, facts),
+            Action::Pause | Action::Unpause => self.pause(event),
+            Action::Update => {
                 self.explain_gap(GapEffect::Limits);
                 self.limits.note_update(event);
             }
-            "destroy" => self.removed = Some(event.time_nano),
+            Action::Destroy => self.removed = Some(event.time_nano),
             _ => {}
         }
         if is_sign_of_life(&event.action) {
             // Prefer the inspected start: the process may have ended before the container engine reported the
             // start.
-            let started = facts.started_nano.filter(|_| event.action == "start");
+            let started = facts.started_nano.filter(|_| action == Action::Start);
             self.alive.push(started.unwrap_or(event.time_nano));
         }
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
@@ -187,9 +189,9 @@ impl LifeEvents {
 
     fn note_gap(&mut self, event: &Event) {
         let gap = report::Gap::from_attributes(&event.attributes);
-        match gap.action.as_deref() {
-            Some("die") => self.lost_end = Some(event.time_nano),
-            Some("start") => self.lost_end = None,
+        match gap.action.as_deref().map(Action::of) {
+            Some(Action::Die) => self.lost_end = Some(event.time_nano),
+            Some(Action::Start) => self.lost_end = None,
             _ => {}
         }
         // A gap that replaces a single rejected event has no start and end, so it covers only that event's
@@ -353,7 +355,8 @@ impl LifeEvents {
     }
 
     fn pause(&mut self, event: &Event) {
-        self.pauses.push((event.time_nano, event.action == "pause"));
+        self.pauses
+            .push((event.time_nano, Action::of(&event.action) == Action::Pause));
         self.explain_gap(GapEffect::Pause);
     }
 
@@ -630,7 +633,10 @@ impl LifeEvents {
 
 /// Returns whether a container engine reports this action only for a container that has a process.
 pub(crate) fn is_sign_of_life(action: &str) -> bool {
-    matches!(action, "start" | "pause" | "unpause") || is_probe(action)
+    matches!(
+        Action::of(action),
+        Action::Start | Action::Pause | Action::Unpause
+    ) || is_probe(action)
 }
 
 impl Loss {

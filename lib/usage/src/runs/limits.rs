@@ -2,6 +2,7 @@
 
 use super::share::Share;
 use crate::interval::Interval;
+use e2l_ledger::Action;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
@@ -60,7 +61,8 @@ pub struct LimitHistory {
 impl LimitHistory {
     /// Adds the limits that an event reports, which apply from `since` on.
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
-        let is_update = event.action == "update";
+        let action = Action::of(&event.action);
+        let is_update = action == Action::Update;
         if is_update {
             self.forget_read_after(event.time_nano, limits);
         }
@@ -69,7 +71,7 @@ impl LimitHistory {
             limits: Some(limits.clone()),
             read: event.received_nano,
             is_change: is_update || self.readings.is_empty(),
-            is_late: event.action == "start" && event.observation == Observation::Inferred,
+            is_late: action == Action::Start && event.observation == Observation::Inferred,
         };
         self.late.extend(reading.is_late.then(|| LimitReading {
             since: since.max(reading.read),

@@ -2,10 +2,10 @@
 
 use crate::recording::exclusions::Excluded;
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::Role;
 use e2l_ledger::event::{Event, EventKind, EventRef};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::swarm::{Life, ServiceTasks, SwarmTask, TASKS_ACTION, TaskList};
+use e2l_ledger::{Action, Role};
 use e2l_reader::{ENTRY_BYTES, LogRead, Source, Summary, Unproven, VerifiedCache, Verifier};
 use std::collections::BTreeSet;
 
@@ -67,8 +67,9 @@ impl Summary for SwarmLog {
         let Some(Ok(event)) = EventRef::of(&entry.value) else {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
         };
-        let is_end = matches!(event.action, "die" | "destroy");
-        let is_first = self.life.is_empty() && event.action != "create";
+        let action = Action::of(event.action);
+        let is_end = matches!(action, Action::Die | Action::Destroy);
+        let is_first = self.life.is_empty() && action != Action::Create;
         if event.kind == EventKind::Container && (is_first || is_end && self.life.len() == 1) {
             self.life.push((
                 event.action.to_owned(),
