@@ -171,7 +171,7 @@ fn quantities(used: &Measured, meters: &[Meter]) -> impl Iterator<Item = (&'stat
 
 /// Describes the meters to a page that shows [`measured_fields`]. Each has its `field`, whether it
 /// `is_request`, the name of its `unit`, and the field's value for one `hour` of that unit.
-pub fn meter_objects() -> Value {
+pub fn meter_objects() -> Vec<Value> {
     let object = |row: &MeterDefinition| {
         let (unit, size) = row.hourly_unit;
         let hour = 3600.0 * size as f64 / 10_f64.powi(i32::from(row.decimals) - 9);
