@@ -167,11 +167,11 @@ fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
     assert!(list.contains("disputed: line 3"), "{list}");
     released.upgrade();
 
-    // The container that has run since November ends on 15 December 2026 at 12:30.
+    // The container that has run since November ends on 15 December 2026 at 12:36.
     let history: Value =
         serde_json::from_str(&released.e2l("provider", &["history", "web", "-o", "json"])).unwrap();
     let die = json!({
-        "Type": "container", "Action": "die", "scope": "local", "time": 1_797_337_800, "timeNano": 1_797_337_800_000_000_000_i64,
+        "Type": "container", "Action": "die", "scope": "local", "time": 1_797_338_160, "timeNano": 1_797_338_160_000_000_000_i64,
         "Actor": { "ID": history[0]["actor_id"], "Attributes": { "com.docker.compose.project": "shop", "name": "web", "exitCode": "0" } },
     });
     let recording = released.network.root().join("end.jsonl");
@@ -229,7 +229,7 @@ fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
     );
     let verdict: Value =
         serde_json::from_str(&released.e2l("user", &["verify", &bill, "-o", "json"])).unwrap();
-    // 348.5 hours with two CPUs: 5.00 + 3.49 + 13.94, and 19% VAT.
+    // 348.6 hours with two CPUs: 5.00 + 3.49 + 13.94, and 19% VAT.
     assert_eq!(verdict["statement"]["total"], "26.69");
     released.e2l("user", &["statement", "accept", "provider/shop/2"]);
     released.e2l("user", &["peer", "audit", "--replay"]);

@@ -15,7 +15,7 @@ use e2l_ledger::{
 };
 use e2l_query::{CheckedStatement, Reader};
 use e2l_reader::{Source, Unproven, Verifier};
-use e2l_usage::DAY;
+use e2l_usage::{DAY, EVENTS_CONTRACT};
 use futures::executor::block_on;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

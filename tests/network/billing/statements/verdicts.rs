@@ -268,6 +268,13 @@ fn lone_voter_stays_unproven_after_another_voter_joins() {
     let mut user = Newcomer::of(&network, "user", &[]);
     network.run("provider", &["peer", "join", &user.file()]);
     user.start_peer();
+    wait_until("the user's peer votes", TIMEOUT, || {
+        (network
+            .json("provider", &["status", "peer"])
+            .to_string()
+            .contains("\"user\""))
+        .then_some(())
+    });
     let tariff = path(&network, "tariff.toml");
     std::fs::write(&tariff, TARIFF).unwrap();
     network.run("provider", &["tariff", "propose", &tariff]);
