@@ -82,6 +82,8 @@ impl StaticLimits {
     /// ledger.
     pub fn of_accepted() -> Self {
         Self {
+            function_work: u64::MAX,
+            work: u64::MAX,
             set_globals: u32::MAX,
             imported_functions: u32::MAX,
             late_lowerings: u32::MAX,

@@ -437,6 +437,14 @@ fn what_would_take_gigabytes_is_refused() {
 }
 
 #[test]
+fn many_jump_arguments_are_refused_unless_the_component_is_on_the_ledger() {
+    let bomb = bomb("200 locals, 2,000 back edges", 200, |f, n| back_edges(f, 200, n));
+    let component = holding(&[module(&bomb, 2_000, 1)]);
+    assert!(matches!(check(&component), Err(AdmissionError::Limit { .. })));
+    check_component(&component, &StaticLimits::of_accepted()).unwrap();
+}
+
+#[test]
 fn shifting_many_locals_between_many_branches_is_refused() {
     for (bomb, size) in [(SHIFTING_LOOP, 360), (SHIFTING_LOOPS, 175), (NESTED_BLOCKS, 439)] {
         let refused = check(&holding(&[module(&bomb, size, 1)])).expect_err(bomb.name);
