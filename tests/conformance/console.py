@@ -363,7 +363,7 @@ def verdicts(page, cases):
     for name, verdict, words in cases["statements"]:
         page.go(f"/bills/{name}")
         page.says(words)
-        assert page.find(f".verdict.{verdict}"), page.text()
+        assert page.find(f".outcome.{verdict}"), page.text()
         page.check(f"verdict-{verdict}")
     for file, verdict, words in cases["files"]:
         page.browser.get(Path(cases["page"]).as_uri())

@@ -127,7 +127,7 @@ function buttons(id) {
     h("a", { class: "button", href, download: `bill-${id.replaceAll("/", "-")}.html` }, "Download with proof"));
 }
 
-const verdict = ({ verdict, headline, reasons, advice }) => h("div", { class: `verdict ${verdict}`, role: "status" },
+const verdict = ({ verdict, headline, reasons, advice }) => h("div", { class: `outcome ${verdict}`, role: "status" },
   h("b", {}, `This statement is ${headline}`),
   reasons.length > 0 && h("ul", {}, reasons.map(({ text }) => h("li", {}, quote(text)))),
   advice && note(`For the customer: ${advice}.`));

@@ -98,6 +98,7 @@ pub enum Command {
     /// Check a bill, a proof or an export offline
     ///
     /// Exit code 0 means that a bill may be paid, 1 that it is not valid, and 3 that a person must decide.
+    /// A file cannot show that it was cancelled or paid later: `e2l statement accept` checks that too.
     Verify(VerifyArgs),
     /// Agree on what containers cost
     #[command(subcommand)]

@@ -373,3 +373,50 @@ fn verdict_names_a_correction_that_no_witness_saw() {
         assert_eq!(found, [("invented", "7200")]);
     });
 }
+
+#[test]
+fn verdict_names_a_correction_that_a_witness_contradicts() {
+    deep(|| {
+        let mut hosting = Hosting::with(Tariff {
+            witnesses: vec!["user".to_owned()],
+            ..by_the_hour()
+        });
+        let from = month(0);
+        hosting.wait_until(from + DAY);
+        hosting.submit(Host::Witness, &life("web", from, from + HOUR));
+        hosting.issue(from + DAY);
+        hosting.submit(Host::First, &life("web", from, from + 3 * HOUR));
+        let second = hosting.issue(from + 2 * DAY);
+        assert_eq!((&second.total[..], second.contradictions.len()), ("3.00", 0));
+        assert_eq!(objections(&hosting, 2), [ReasonKind::Contradicted]);
+    });
+}
+
+#[test]
+fn verdict_finds_the_credit_for_a_refuted_correction() {
+    deep(|| {
+        let mut hosting = Hosting::with(by_the_hour());
+        hosting.issue(month(0) + DAY);
+        hosting.submit(Host::First, &life("false", month(0), month(0) + HOUR));
+        let exclusion = Exclusion {
+            recorded_by: "provider".to_owned(),
+            first: hosting.height(),
+            last: hosting.height(),
+        };
+        assert_eq!(hosting.issue(month(0) + 2 * DAY).total, "1.00");
+        for actor in ["provider", "user"] {
+            hosting
+                .say(actor, TariffAction::Exclude(exclusion.clone()))
+                .unwrap();
+        }
+        assert_eq!(
+            objections(&hosting, 2),
+            [ReasonKind::TooHigh, ReasonKind::Unexcluded]
+        );
+        assert_eq!(hosting.issue(month(0) + 3 * DAY).total, "-1.00");
+        assert_eq!(
+            objections(&hosting, 2),
+            [ReasonKind::Unexcluded, ReasonKind::Corrected]
+        );
+    });
+}

@@ -61,11 +61,10 @@ impl<S: Source> Reader<'_, S> {
                 statement: number,
                 line,
             }));
+            verdict
+                .reasons
+                .retain(|reason| reason.code != ReasonKind::Disputed);
         }
-        // The contract itself refuses while a dispute is open.
-        verdict
-            .reasons
-            .retain(|reason| reason.code != ReasonKind::Disputed);
         let digest = record
             .state(number)
             .map(|state| state.digest.clone())
@@ -91,9 +90,10 @@ impl<S: Source> Reader<'_, S> {
         let CheckedStatement {
             record, statement, ..
         } = &*checked;
-        let Some(time) = statement.time().filter(|_| !record.is_accepted(statement.number)) else {
+        if record.is_accepted(statement.number) {
             return Ok(());
-        };
+        }
+        let time = checked.evidence.billed_time();
         let mut others = Vec::new();
         for name in self
             .names_of(&statement.customer)
@@ -115,7 +115,7 @@ impl<S: Source> Reader<'_, S> {
             let overlaps = Pricing::of(&checked.evidence).findings(&accepted).overlaps;
             let texts = overlaps.iter().flat_map(|(other, containers)| {
                 containers.values().map(move |name| {
-                    format!("{name} is BILLED TWICE: an accepted statement of {other} bills the same time")
+                    format!("{name} is BILLED TWICE: an accepted statement of {other} covers the same time")
                 })
             });
             checked.verdict.add(ReasonKind::BilledTwice, texts);

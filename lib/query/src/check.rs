@@ -103,6 +103,8 @@ impl<S: Source> Reader<'_, S> {
                 format!("NOT CONFIRMED: no Swarm manager names {id:.SHORT_ID$} as a task of {service}")
             });
             verdict.add(ReasonKind::Unconfirmed, texts);
+        } else {
+            add_unchecked(&mut verdict, pricing);
         }
         let newer = witnesses
             .as_ref()
@@ -189,6 +191,23 @@ fn height_before_issue(record: &Record, statement: &Statement) -> Option<u64> {
     (height > statement.height && !record.is_accepted(statement.number)).then_some(height)
 }
 
+/// Says what was not checked for want of proofs. No file of version 1 has the Swarm managers' lists, so that is
+/// only a note.
+fn add_unchecked(verdict: &mut Verdict, pricing: &Pricing<'_>) {
+    let text = |what| format!("this file of version 1 cannot show whether {what}; a fresh one can");
+    let has_claims = !pricing.swarm_claims().is_empty();
+    verdict.add(
+        ReasonKind::Unconfirmed,
+        has_claims.then(|| text("Swarm managers confirm its tasks")),
+    );
+    verdict.waive(|kind| kind == ReasonKind::Unconfirmed);
+    let has_corrections = pricing.evidence().has_corrections_to_witness();
+    verdict.add(
+        ReasonKind::Unwitnessed,
+        has_corrections.then(|| text("a witness saw what its corrections bill")),
+    );
+}
+
 fn add_witnesses_reasons(verdict: &mut Verdict, statement: &Statement) {
     let contradicted = Vec::from_iter(verdict.contradictions.iter().map(|one| {
         let (witness, seconds) = (&one.witness, shortened(&one.seconds, 3));
@@ -216,8 +235,12 @@ fn add_witnesses_reasons(verdict: &mut Verdict, statement: &Statement) {
 fn add_later_changes(verdict: &mut Verdict, record: &Record, statement: &Statement) {
     let (number, currency) = (statement.number, &statement.currency);
     let cancelled = record.cancelled(number);
-    let cancelled =
-        cancelled.map(|message| format!("{} has cancelled it, at height {}", message.by, message.height));
+    let cancelled = cancelled.map(|message| {
+        format!(
+            "{} has cancelled it, at height {}",
+            message.by.actor, message.height
+        )
+    });
     verdict.add(ReasonKind::Cancelled, cancelled);
     let too_high = verdict.revised_total.as_ref().map(|lower| {
         format!(
@@ -225,7 +248,15 @@ fn add_later_changes(verdict: &mut Verdict, record: &Record, statement: &Stateme
             statement.total
         )
     });
-    match (record.corrected_by(number), too_high) {
+    // The credit for a refuted correction names the statement that was corrected, and not this one.
+    let credited = statement.corrections.iter().filter(|_| too_high.is_some());
+    let mut credited = credited.filter_map(|correction| record.corrected_by(correction.statement));
+    match (
+        record
+            .corrected_by(number)
+            .or_else(|| credited.find(|later| *later > number)),
+        too_high,
+    ) {
         (None, too_high) => verdict.add(ReasonKind::TooHigh, too_high),
         (Some(later), Some(too_high)) => {
             verdict.add(
@@ -233,13 +264,17 @@ fn add_later_changes(verdict: &mut Verdict, record: &Record, statement: &Stateme
                 [format!("{too_high}; it is corrected by statement {later}")],
             );
         }
-        // A correction upwards is no reason to withhold this statement's amount.
         (Some(later), None) => {
             verdict.add(
                 ReasonKind::Corrected,
                 [format!("it is corrected by statement {later}")],
             );
-            verdict.waive(|kind| kind == ReasonKind::Corrected);
+            // A correction upwards is no reason to withhold this statement's amount. Only the events up to
+            // the correction's height show its direction.
+            let is_upwards = record
+                .state(later)
+                .is_some_and(|state| state.height <= verdict.checked_height);
+            verdict.waive(|kind| is_upwards && kind == ReasonKind::Corrected);
         }
     }
     match record.state_of(number) {
@@ -247,11 +282,16 @@ fn add_later_changes(verdict: &mut Verdict, record: &Record, statement: &Stateme
             ReasonKind::Draft,
             ["it is a DRAFT that nobody has issued".to_owned()],
         ),
-        Some(state @ (State::Disputed(_) | State::Answered(_))) => {
-            verdict.add(
-                ReasonKind::Disputed,
-                [format!("it is DISPUTED by {} ({state})", statement.customer)],
-            );
+        Some(State::Disputed(lines) | State::Answered(lines)) => {
+            let texts = lines.iter().map(|line| {
+                let answer = if record.is_answered(number, *line) {
+                    ", and answered"
+                } else {
+                    ""
+                };
+                format!("line {line} is DISPUTED by {}{answer}", statement.customer)
+            });
+            verdict.add(ReasonKind::Disputed, texts);
         }
         Some(State::Issued | State::Accepted | State::Cancelled) => {}
     }

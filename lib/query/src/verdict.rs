@@ -97,7 +97,7 @@ impl ReasonKind {
     fn advice(self) -> &'static str {
         match self {
             Self::False | Self::TooHigh => {
-                "dispute it, and ask its issuer to cancel it and to issue it again"
+                "ask its issuer to cancel it and to issue it again, or for a credit if it is accepted"
             }
             Self::Cancelled => "wait for the statement that replaces it",
             Self::Contradicted | Self::Unwitnessed | Self::Unconfirmed => {
@@ -110,7 +110,7 @@ impl ReasonKind {
             Self::Unexcluded => "ask its issuer to agree to the exclusion, and to issue the statement again",
             Self::BilledTwice => "check that both tariffs are meant to bill these containers",
             Self::Corrected => "settle it together with the statement that corrects it",
-            Self::Disputed => "settle the dispute first",
+            Self::Disputed => "wait for the issuer's answer and then accept it, or withdraw the dispute",
         }
     }
 }
@@ -210,7 +210,7 @@ impl Verdict {
             Outcome::Valid if self.reasons.is_empty() => {
                 "valid: every charge follows from the signed events and the agreed tariff"
             }
-            Outcome::Valid => "valid, but note",
+            Outcome::Valid => "valid, with remarks",
             Outcome::Undecided => "undecided: do not pay it yet",
             Outcome::Invalid => "NOT valid: do not pay it",
         }

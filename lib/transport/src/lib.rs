@@ -45,6 +45,6 @@ pub use grpc::error::{ClientError, refusal_remedy};
 pub use grpc::framing::MAX_MESSAGE_BYTES;
 pub use grpc::quota::{Reserved, Thread, make_room_for, outside_call, reserve, spawn_for_call};
 pub use grpc::record::RecordError;
-pub use grpc::status::{refusal, refusal_status, shortened, status_refusal};
+pub use grpc::status::{halted, refusal, refusal_status, shortened, status_refusal};
 pub use grpc::wire;
 pub use threads::Threads;

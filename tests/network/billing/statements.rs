@@ -199,7 +199,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/1"],
-        "you object to line 1",
+        "line 1 is DISPUTED by user",
     );
     office.does(
         "provider",
@@ -273,7 +273,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.does("provider", &["statement", "cancel", "provider/shop/2"]);
     let show = ["statement", "show", "provider/shop/2", "--out", out];
     office.does("user", &show);
-    office.is_refused("user", &verify, "provider/admin/admin has cancelled it");
+    office.is_refused("user", &verify, "provider has cancelled it");
 }
 
 /// Every change of what a statement says is noticed, whoever signs it.
@@ -299,4 +299,7 @@ fn lies_are_refused(office: &Office, file: &Value, verify: &[&str]) {
         assert_eq!(output.status.code(), Some(1), "{place}: {text}");
         assert!(text.contains("NOT valid"), "{place}: {text}");
     }
+    let output = office.0.network.e2l("user", &[verify, &["-o", "json"]].concat());
+    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(verdict["valid"], false);
 }

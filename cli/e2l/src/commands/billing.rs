@@ -283,7 +283,7 @@ pub async fn tariff_names(session: &Session, scope: ScopeArgs) -> CliResult<Vec<
 async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Vec<TariffName>> {
     has_contract(session).await?;
     // A contract that was just approved has no state until the next block.
-    let height = session.status().await?.final_height;
+    let height = session.client().final_height().await?;
     if session.anchor().config_at(height).chaincode(CHAINCODE).is_none() {
         return Ok(Vec::new());
     }

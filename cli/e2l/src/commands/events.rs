@@ -183,7 +183,7 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
                 "leave it out, or add --follow",
             ));
         }
-        request.from_height = session.status().await?.final_height + 1;
+        request.from_height = session.client().final_height().await? + 1;
     }
     let stream = match listed_up_to {
         Some(height) => of_container::events(session, request, height).await?,

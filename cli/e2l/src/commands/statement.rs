@@ -13,7 +13,7 @@ mod verdict;
 mod verify;
 
 pub use reconcile::{ReconcileArgs, run as reconcile};
-pub use verify::{too_new, verify_statement};
+pub use verify::{print_refusal, too_new, verify_statement};
 
 use crate::commands::billing::{ScopeArgs, live_reader, send_message};
 use crate::error::{CliError, CliResult};
@@ -304,6 +304,8 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
         verdict::require_valid(&checked.verdict, &name.to_string())?;
     }
     verdict::refuse_false(&checked.verdict, &name.to_string()).and(printed)?;
-    session.note(&verdict::in_words(&checked.verdict, &name.to_string()));
+    verdict::in_words(&checked.verdict, &name.to_string())
+        .lines()
+        .for_each(|line| session.note(line));
     Ok(())
 }

@@ -11,7 +11,7 @@ use crate::commands::billing::{
 };
 use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, quoted, sanitise, short_stamp};
 use crate::session::Session;
 use e2l_billing::contract::{Bills, TariffAction};
 use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
@@ -358,7 +358,7 @@ fn changes(record: &Record) -> Vec<String> {
         true => {
             format!("version {version} applies from {from}, and changes nothing else of version {before}")
         }
-        false => format!("from {from} on, version {version} changes this of version {before}:"),
+        false => format!("version {version} applies from {from}, and changes this of version {before}:"),
     };
     let lines = changes.iter().map(|change| format!("- {change}"));
     Vec::from_iter(
@@ -497,7 +497,12 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
             .chain(exclusions::requests(&record)),
     );
     if !lines.is_empty() {
-        writeln!(out, "\n# {}", lines.join("\n# "))?;
+        // Only the changes are wrapped, because the other lines include commands.
+        let wrap = |line: &String| match line.starts_with("- ") {
+            true => Terminal::stdout().wrap(&format!("# {line}"), "#   "),
+            false => format!("# {line}"),
+        };
+        writeln!(out, "\n{}", Vec::from_iter(lines.iter().map(wrap)).join("\n"))?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `e2l verify`: checks a bill, a proof file or an export offline.
 
 use crate::commands::export;
-use crate::commands::statement::{too_new, verify_statement};
+use crate::commands::statement::{print_refusal, too_new, verify_statement};
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::reading::event_view::{event_table, life_table};
@@ -67,7 +67,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
             ));
         }
     };
-    if let Some((file, text)) = statement_at(&args.file)? {
+    if let Some((file, text)) = statement_at(&args.file).inspect_err(|error| print_refusal(error, format))? {
         let checkpoint = global.checkpoint(around, profile);
         let session = settings
             .map(|settings| Session::open(settings, Role::Client))

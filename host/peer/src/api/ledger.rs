@@ -32,7 +32,7 @@ use e2l_transport::wire::{
     GetStateReply, GetStateRequest, IncidentsReply, IncidentsRequest, QueryReply, QueryRequest,
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
-use e2l_transport::{refusal, refusal_status, spawn_for_call};
+use e2l_transport::{halted, refusal, refusal_status, spawn_for_call};
 use futures::stream::BoxStream;
 use std::sync::Arc;
 use std::time::Duration;
@@ -111,13 +111,7 @@ impl LedgerApi {
     fn refuse_if_halted(&self) -> Result<(), Status> {
         match self.chain.agreement.is_halted() {
             false => Ok(()),
-            true => Err(refusal_status(&refusal(
-                Reason::Unavailable,
-                format!(
-                    "the peer of {} has halted, so its ledger may be out of date: `e2l status peers` says why",
-                    self.chain.me.member().actor
-                ),
-            ))),
+            true => Err(refusal_status(&halted(&self.chain.me.member().actor))),
         }
     }
 

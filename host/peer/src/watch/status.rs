@@ -68,6 +68,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
         certificate_is_due: expiry.is_due(unix_now()),
         transactions: final_transactions(chain),
         storage: monitor.storage.lock().clone(),
+        halted: chain.agreement.is_halted(),
     }
 }
 

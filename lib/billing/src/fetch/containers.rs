@@ -177,7 +177,10 @@ impl<'a, S: Source> Fetcher<'a, S> {
                 });
             }
         }
-        Ok(Witnesses(witnesses))
+        Ok(Witnesses {
+            each: witnesses,
+            covers_corrections: false,
+        })
     }
 
     fn recordings(&self, versions: Vec<Terms>, gathered: Vec<Gathered>, view: &LedgerView) -> Recordings {

@@ -153,15 +153,18 @@ impl<S: Source> Fetcher<'_, S> {
         evidence: &Evidence,
         height: u64,
     ) -> Result<Option<Witnesses>, BillingError<S::Error>> {
-        let (Parameters { time, .. }, corrected) = (&evidence.parameters, evidence.corrections.added.start());
-        if corrected.is_none() && height == evidence.parameters.height {
+        if !evidence.has_corrections_to_witness() && height == evidence.parameters.height {
             return Ok(None);
         }
-        let time = Interval::new(corrected.unwrap_or(time.from), time.to);
+        let time = evidence.billed_time();
         let view = LedgerView::new(record, height, time.from);
-        self.read_witnesses(&evidence.recordings.versions, time, &view)
-            .await
-            .map(Some)
+        let witnesses = self
+            .read_witnesses(&evidence.recordings.versions, time, &view)
+            .await?;
+        Ok(Some(Witnesses {
+            covers_corrections: true,
+            ..witnesses
+        }))
     }
 
     /// Returns whether any collector that a statement was still waiting for has sent a newer report by
@@ -295,7 +298,7 @@ impl<S: Source> Fetcher<'_, S> {
                 true => Some(self.read(versions, &view(new.height, i64::MAX)).await?),
                 false => None,
             };
-            corrections.add(&OpenPeriod {
+            corrections.add(OpenPeriod {
                 number,
                 time,
                 recordings: [before, now],

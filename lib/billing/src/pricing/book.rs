@@ -189,6 +189,14 @@ impl<'a> UsageBook<'a> {
         }
     }
 
+    /// Keeps only the containers with these ids.
+    pub fn only(mut self, ids: &BTreeSet<String>) -> Self {
+        self.usage
+            .values_mut()
+            .for_each(|all| all.retain(|usage| ids.contains(&usage.container.id)));
+        self
+    }
+
     /// Returns the containers that were recorded by the collectors which the scope's tariff version names in
     /// `recorded_by`.
     pub fn recorded_for(&self, scope: VersionScope<'_>) -> &[ContainerUsage<'a>] {

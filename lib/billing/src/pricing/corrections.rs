@@ -3,7 +3,7 @@
 //! A statement's period *closes* when the tariff's `late_days` have passed since its end. After that, only a
 //! change of the exclusions can lead to a correction.
 
-use super::book::scopes;
+use super::book::{UsageBook, VersionScope, scopes};
 use super::evidence::Recordings;
 use super::late;
 use super::lines::{RunPart, amount, parts, parts_of, priced};
@@ -11,7 +11,7 @@ use super::witnesses::BilledTime;
 use crate::money::{Exact, fixed, whole};
 use crate::statement::{Correction, LateRun};
 use e2l_usage::Interval;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The period of an earlier statement that is still open to corrections.
 pub struct OpenPeriod {
@@ -26,6 +26,31 @@ pub struct OpenPeriod {
     pub with_late_blocks: Option<Recordings>,
 }
 
+/// An earlier period in which a correction bills more of some containers. A verdict checks those containers
+/// like the ones of the statement's own period.
+pub struct RaisedPeriod {
+    pub time: Interval,
+    recordings: Recordings,
+    /// The ids of those containers.
+    containers: BTreeSet<String>,
+}
+
+impl RaisedPeriod {
+    /// Returns the period's tariff versions, and the book of only those containers.
+    pub fn book(&self) -> (Vec<VersionScope<'_>>, UsageBook<'_>) {
+        let book = self.recordings.book().only(&self.containers);
+        (scopes(&self.recordings.versions, self.time), book)
+    }
+
+    /// Returns whether a tariff version with witnesses applies in the period.
+    pub fn has_witnesses(&self) -> bool {
+        let scopes = scopes(&self.recordings.versions, self.time);
+        scopes
+            .iter()
+            .any(|scope| !scope.terms.tariff.witnesses.is_empty())
+    }
+}
+
 /// The adjustments that a statement makes to earlier statements.
 #[derive(Default)]
 pub struct Corrections {
@@ -37,21 +62,22 @@ pub struct Corrections {
     pub late: Vec<LateRun>,
     /// The run time that the corrections add under tariff versions with witnesses.
     pub added: BilledTime,
+    /// The periods in which the corrections bill more of some containers, ascending.
+    pub raised: Vec<RaisedPeriod>,
 }
 
 impl Corrections {
     /// Adds a correction for each line whose amount has changed. Periods are added one at a time, so that a
     /// statement that corrects years of them need not hold all their events.
-    pub fn add(&mut self, period: &OpenPeriod) {
+    pub fn add(&mut self, period: OpenPeriod) {
         let [_, newer] = &period.recordings;
         let scopes = scopes(&newer.versions, period.time);
         let books = period.recordings.each_ref().map(Recordings::book);
-        let mut is_raised = false;
+        let mut raised = BTreeSet::new();
         for ((scope, priced), line) in priced(&scopes).zip(1..) {
             let [(before, was_uncertain), (now, uncertain)] =
                 books.each_ref().map(|book| amount(scope, priced, book));
             if before != now {
-                is_raised |= now > before;
                 let correction = Correction {
                     statement: period.number,
                     line,
@@ -61,17 +87,25 @@ impl Corrections {
                     amount: fixed(&(now - before), newer.decimals()),
                 };
                 let runs = changed(books.each_ref().map(|book| parts_of(scope, priced, book)));
+                let grown = runs.iter().filter(|run| run.exact > whole(0));
+                raised.extend(grown.map(|run| run.container.clone()));
                 self.lines.push((correction, runs));
                 self.uncertain += uncertain - was_uncertain;
             }
         }
-        if is_raised {
-            let [before, now] = books.each_ref().map(|book| BilledTime::of(&scopes, book));
-            self.added.extend(now, &before);
-        }
         if let Some(all) = &period.with_late_blocks {
             let runs = [&books[1], &all.book()].map(|book| parts(&scopes, book));
             self.late.extend(late::after_closing(runs));
+        }
+        if !raised.is_empty() {
+            let [before, now] = books.map(|book| BilledTime::of(&scopes, &book));
+            self.added.extend(now, &before);
+            let [_, recordings] = period.recordings;
+            self.raised.push(RaisedPeriod {
+                time: period.time,
+                recordings,
+                containers: raised,
+            });
         }
     }
 }

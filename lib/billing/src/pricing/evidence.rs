@@ -1,7 +1,7 @@
 //! The inputs of pricing: verified data that was fetched from the ledger.
 
 use super::book::UsageBook;
-use super::corrections::Corrections;
+use super::corrections::{Corrections, RaisedPeriod};
 use super::witnesses::Witnesses;
 use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::TariffName;
@@ -68,6 +68,23 @@ pub struct Evidence {
 }
 
 impl Evidence {
+    /// Returns the statement's period, extended back to the first period in which a correction bills more.
+    pub fn billed_time(&self) -> Interval {
+        let time = self.parameters.time;
+        Interval::new(
+            self.corrections
+                .raised
+                .first()
+                .map_or(time.from, |first| first.time.from),
+            time.to,
+        )
+    }
+
+    /// Returns whether a correction bills more under a tariff version with witnesses.
+    pub fn has_corrections_to_witness(&self) -> bool {
+        self.corrections.raised.iter().any(RaisedPeriod::has_witnesses)
+    }
+
     /// Returns what the tariff's witnesses had recorded at the statement's height.
     pub fn witnesses(&self) -> &Witnesses {
         &self.witnesses

@@ -37,10 +37,17 @@ impl Recordings {
 }
 
 impl Pricing<'_> {
-    /// Checks the tariff against the containers of the statement's period. `others` are the tariffs that
+    /// Checks the tariff against the containers that the statement bills. `others` are the tariffs that
     /// should not bill the same runs.
     pub fn findings(&self, others: &Coverage) -> Findings {
-        Findings::of(&self.scopes, &self.book, self.evidence.parameters.time, others)
+        let mut findings = Findings::of(&self.scopes, &self.book, self.evidence.parameters.time, others);
+        for period in &self.evidence.corrections.raised {
+            let (scopes, book) = period.book();
+            for (other, containers) in Findings::of(&scopes, &book, period.time, others).overlaps {
+                findings.overlaps.entry(other).or_default().extend(containers);
+            }
+        }
+        findings
     }
 }
 

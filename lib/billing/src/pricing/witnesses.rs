@@ -2,6 +2,7 @@
 //! "Witnesses"). Nothing that a witness has recorded changes an amount.
 
 use super::book::{ContainerUsage, UsageBook, VersionScope};
+use super::corrections::RaisedPeriod;
 use super::evidence::Recordings;
 use super::last_reports::LastReports;
 use super::statement::Pricing;
@@ -25,7 +26,11 @@ pub struct Witness {
 
 /// What the witnesses of a statement's tariff versions have recorded.
 #[derive(Default)]
-pub struct Witnesses(pub(crate) Vec<Witness>);
+pub struct Witnesses {
+    pub(crate) each: Vec<Witness>,
+    /// Whether the recordings reach back to the periods of the statement's corrections.
+    pub(crate) covers_corrections: bool,
+}
 
 /// Billed run time of one container that no witness saw.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -89,11 +94,6 @@ impl BilledTime {
                 times.iter().flat_map(|time| time.without(known)).collect(),
             );
         }
-    }
-
-    /// Returns the start of the earliest billed time.
-    pub fn start(&self) -> Option<i64> {
-        self.0.values().flatten().map(|time| time.from).min()
     }
 
     fn add(&mut self, container: BilledContainer, mut times: Vec<Interval>) {
@@ -224,7 +224,7 @@ impl Witnesses {
         let watches = || billed.gathered.iter().flat_map(Gathered::watches);
         let hosts = BTreeSet::from_iter(watches().map(|(_, watch)| &watch.host().name));
         let billed_reports = LastReports::of(watches(), &billed.versions);
-        let concerned = self.0.iter().flat_map(|witness| {
+        let concerned = self.each.iter().flat_map(|witness| {
             let collectors = witness
                 .collectors
                 .iter()
@@ -256,17 +256,29 @@ impl Pricing<'_> {
             .collect()
     }
 
-    /// Finds where `witnesses` contradict the containers that the statement's lines bill.
+    /// Finds where `witnesses` contradict the containers that the statement's lines bill, and those of its
+    /// corrections if `witnesses` cover them.
     pub fn contradictions(&self, witnesses: &Witnesses) -> Vec<Contradiction> {
         let mut found: BTreeMap<_, Vec<Interval>> = BTreeMap::new();
-        for &scope in &self.scopes {
+        let raised = self.evidence.corrections.raised.iter();
+        let corrected = Vec::from_iter(
+            raised
+                .filter(|_| witnesses.covers_corrections)
+                .map(RaisedPeriod::book),
+        );
+        let periods = corrected
+            .iter()
+            .map(|(scopes, book)| (scopes, book))
+            .chain([(&self.scopes, &self.book)]);
+        for (scope, book) in periods.flat_map(|(scopes, book)| scopes.iter().map(move |scope| (*scope, book)))
+        {
             let of_version = witnesses
-                .0
+                .each
                 .iter()
                 .filter(|one| one.version == scope.terms.tariff.version);
             for witness in of_version.map(IndexedWitness::of) {
-                for usage in self.book.recorded_for(scope) {
-                    let billed = self.book.billed_by_any_line(usage, scope);
+                for usage in book.recorded_for(scope) {
+                    let billed = book.billed_by_any_line(usage, scope);
                     for (collector, times) in witness.against(usage) {
                         let key = (
                             collector.to_string(),
@@ -289,13 +301,20 @@ impl Pricing<'_> {
         found.collect()
     }
 
-    /// Finds the run time that the statement's lines and corrections bill under a tariff version with
-    /// witnesses, and that none of them has recorded.
+    /// Finds the run time that the statement bills under a tariff version with witnesses, and that none of
+    /// them has recorded. Corrections count if `witnesses` cover them.
     pub fn unwitnessed(&self, witnesses: &Witnesses) -> Vec<Unwitnessed> {
-        let witnesses = Vec::from_iter(witnesses.0.iter().map(IndexedWitness::of));
+        let of_corrections = self
+            .evidence
+            .corrections
+            .added
+            .0
+            .iter()
+            .filter(|_| witnesses.covers_corrections);
+        let witnesses = Vec::from_iter(witnesses.each.iter().map(IndexedWitness::of));
         let of_lines = BilledTime::of(&self.scopes, &self.book);
         let mut unseen: BTreeMap<_, Vec<Interval>> = BTreeMap::new();
-        for (container, times) in of_lines.0.iter().chain(&self.evidence.corrections.added.0) {
+        for (container, times) in of_lines.0.iter().chain(of_corrections) {
             let of_version = witnesses
                 .iter()
                 .filter(|one| one.witness.version == container.version);

@@ -288,8 +288,10 @@ impl Statement {
             }
         }
         remarks.push(format!(
-            "Computed from {} signed events, up to block {}.",
-            self.events.counted, self.height
+            "Computed from {} signed event{}, up to block {}.",
+            self.events.counted,
+            if self.events.counted == 1 { "" } else { "s" },
+            self.height
         ));
         remarks
     }

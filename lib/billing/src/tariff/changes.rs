@@ -11,9 +11,9 @@ use std::fmt;
 pub struct Change {
     /// The field as a tariff file names it, such as `witnesses` or ``line `CPU`: price``.
     pub field: String,
-    /// The old value as JSON; `None` if the field is new.
+    /// The old value; `None` if the field is new.
     pub before: Option<String>,
-    /// The new value as JSON; `None` if the field is dropped.
+    /// The new value; `None` if the field is dropped.
     pub after: Option<String>,
 }
 
@@ -24,6 +24,11 @@ impl fmt::Display for Change {
             (Some(before), Some(after)) => write!(f, "{field} changes from {before} to {after}"),
             (Some(before), None) => write!(f, "{field} is DROPPED; it was {before}"),
             (None, after) => write!(f, "{field} is new: {}", after.as_deref().unwrap_or_default()),
+        }?;
+        // A statement has the invoice details of the newest agreed version.
+        match field.starts_with("invoice") {
+            true => f.write_str(" (AT ONCE, from the next statement on)"),
+            false => Ok(()),
         }
     }
 }
@@ -70,12 +75,26 @@ fn compare(field: &str, before: &Value, after: &Value, found: &mut Vec<Change>) 
             compare(&inner, &before[name], &after[name], found);
         }
     } else if before != after {
-        let text = |value: &Value| (!value.is_null()).then(|| value.to_string());
+        let text = |value: &Value| (!value.is_null()).then(|| in_words(value));
         found.push(Change {
             field: field.to_owned(),
             before: text(before),
             after: text(after),
         });
+    }
+}
+
+/// Writes a value as a tariff file would.
+fn in_words(value: &Value) -> String {
+    match value {
+        Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(in_words)).join(", ")),
+        Value::Object(fields) => {
+            let fields = fields
+                .iter()
+                .map(|(name, value)| format!("{name} = {}", in_words(value)));
+            format!("{{ {} }}", Vec::from_iter(fields).join(", "))
+        }
+        other => other.to_string(),
     }
 }
 
@@ -101,11 +120,15 @@ mod tests {
         assert_eq!(changes(&before, &after), []);
 
         after.witnesses.clear();
+        let party = json!({ "name": "A", "address": [] });
+        after.invoice =
+            serde_json::from_value(json!({ "due_days": 1, "seller": party, "buyer": party })).unwrap();
         after.lines[0].free = Some("5".to_owned());
         after.lines[1].price = "3".to_owned();
         assert_eq!(
             Vec::from_iter(changes(&before, &after).iter().map(Change::to_string)),
             [
+                r#"invoice is new: { buyer = { address = [], name = "A" }, due_days = 1, seller = { address = [], name = "A" } } (AT ONCE, from the next statement on)"#,
                 r#"line `Run`: free is new: "5""#,
                 r#"line `Run` (2): price changes from "2" to "3""#,
                 r#"witnesses is DROPPED; it was ["user"]"#,

@@ -37,7 +37,7 @@ pub async fn verified_events(
     verifier: &Verifier,
     request: wire::EventsRequest,
 ) -> Result<VerifiedEvents, VerifyError> {
-    let tip = verifier.source().status().await?.final_height;
+    let tip = verifier.source().final_height().await?;
     verifier.check_not_behind(tip)?;
     let reader = Reader {
         verifier: verifier.clone(),

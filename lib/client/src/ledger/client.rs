@@ -12,7 +12,7 @@ use crate::peers::timeout::Wait;
 use bytes::Bytes;
 use e2l_identity::Trust;
 use e2l_ledger::{Member, NetworkConfig};
-use e2l_transport::{ClientError, Target, wire};
+use e2l_transport::{ClientError, Target, halted, wire};
 use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 
@@ -398,6 +398,22 @@ impl LedgerClient {
             stub.status(request).await
         })
         .await
+    }
+
+    /// Returns the newest final height, without proof. A peer that has halted is passed over.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn final_height(&self) -> Result<u64, ClientError> {
+        let attempt = |mut stub: LedgerStub, _| async move {
+            let status = stub.status(wire::StatusRequest {}).await?.into_inner();
+            match status.halted {
+                false => Ok(status.final_height),
+                true => Err(Failure::from(ClientError::refused(&halted(&status.actor)))),
+            }
+        };
+        let wait = Wait::Fixed(self.failover.options.read_timeout);
+        Ok(self.failover.call("status", wait, attempt).await?.0)
     }
 
     /// Lists the active contracts.

@@ -577,6 +577,9 @@ pub struct StatusReply {
     /// Disk usage, as measured within the last ten seconds.
     #[prost(message, optional, tag = "27")]
     pub storage: ::core::option::Option<Storage>,
+    /// Whether this peer has halted. Its heights may then be out of date.
+    #[prost(bool, tag = "28")]
+    pub halted: bool,
 }
 /// Disk usage of a peer's data directory.
 #[derive(Clone, PartialEq, ::prost::Message)]

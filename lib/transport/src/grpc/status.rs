@@ -27,6 +27,14 @@ pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
     }
 }
 
+/// Returns the refusal of a read that needs the present state, by an actor's peer that has halted.
+pub fn halted(actor: &str) -> wire::Refusal {
+    let message = format!(
+        "the peer of {actor} has halted, so its ledger may be out of date: see `e2l status peers`, and docs/how-to/recovery.md"
+    );
+    refusal(Reason::Unavailable, message)
+}
+
 /// Truncates a refusal's message to 1000 characters. Apply it to every refusal received, because the message
 /// is later copied and logged.
 pub fn shortened(mut refusal: wire::Refusal) -> wire::Refusal {

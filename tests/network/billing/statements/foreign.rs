@@ -98,11 +98,12 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
         reconcile(&one_row("720,0.02,14.40,EUR"), &["--out", &path("found.json")]).0,
         1
     );
-    assert!(
-        office
-            .does("provider", &["verify", &path("found.json")])
-            .contains("the price is 0.01, and not 0.02")
-    );
+    // The file has a draft, which nobody may pay.
+    let mut verify = office
+        .0
+        .network
+        .e2l_command("provider", &["verify", &path("found.json")]);
+    super::validity::expect(&mut verify, 3, "the price is 0.01, and not 0.02");
 }
 
 #[test]

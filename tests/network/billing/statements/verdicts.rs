@@ -109,7 +109,7 @@ fn draft_and_added_charges_are_undecided() {
         "user",
         &["statement", "accept", FIRST, "--allow", "added-charges"],
     );
-    Verdicts::default().of_statement(network, FIRST, 0, "valid, but note");
+    Verdicts::default().of_statement(network, FIRST, 0, "valid, with remarks");
 }
 
 #[test]
@@ -221,7 +221,7 @@ fn witness_is_awaited_and_what_it_missed_or_contradicts_is_named() {
 
 #[test]
 fn run_under_two_tariffs_is_accepted_once() {
-    let office = office(TARIFF);
+    let mut office = office(TARIFF);
     let network = &office.0.network;
     let other = TARIFF
         .replace("\"shop\"", "\"web\"")
@@ -258,6 +258,13 @@ fn run_under_two_tariffs_is_accepted_once() {
         "user",
         &["statement", "accept", second, "--allow", "billed-twice"],
     );
+
+    // A run that is reported late is billed by a correction.
+    office.0.now += 1;
+    let late = office.0.life("web", 90, 20, &[PROJECT]).split_off(1);
+    office.record(late);
+    office.does("provider", &["statement", "issue", "provider/web"]);
+    office.is_refused("user", &["statement", "accept", "provider/web/2"], words);
 }
 
 #[test]

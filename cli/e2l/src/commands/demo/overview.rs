@@ -1,6 +1,6 @@
 //! The introduction that the demo prints when it is ready.
 
-use crate::commands::demo::sample::{STATEMENT, SampleBill};
+use crate::commands::demo::sample::SampleBill;
 use crate::commands::demo::start::Started;
 use crate::output::{Style, Terminal, shell_quote};
 use crate::settings::{directory_flag, network_flag};
@@ -81,11 +81,11 @@ fn with_bill(demo: &Started, bill: &SampleBill) -> [Suggestion; 3] {
     );
     [
         (
-            "See the runs behind the disputed line of last month's bill",
-            vec![format!("{e2l} statement show {STATEMENT} --line 4{network}")],
+            "See last month's bill, which its customer disputes by now",
+            vec![format!("{e2l} statement list{network}")],
         ),
         (
-            "Verify that bill offline, as the customer would",
+            "Verify it offline, as the customer did when it arrived",
             vec![format!("{e2l} verify {file}{network}")],
         ),
         (

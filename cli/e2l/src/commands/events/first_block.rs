@@ -26,7 +26,7 @@ pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResu
     let window = Duration::from_millis(windows.max().unwrap_or_default());
     let earliest = since.saturating_sub(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX));
     let earliest = earliest.saturating_sub(UNNOTICED_BACKDATING_NANO);
-    let last = session.status().await?.final_height;
+    let last = session.client().final_height().await?;
     let time = async |height| time(session, height, verify).await;
     bisect(last, earliest, time).await
 }

@@ -34,7 +34,7 @@ pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u6
     if needs_blocks || !is_listed || args.container.as_deref().is_none_or(str::is_empty) {
         return Ok(None);
     }
-    Ok(Some(session.status().await?.final_height).filter(|height| *height > 0))
+    Ok(Some(session.client().final_height().await?).filter(|height| *height > 0))
 }
 
 /// Streams events like [`Session::events`]: up to `height` from histories, and later ones from blocks.

@@ -274,7 +274,7 @@ async fn propose_changes(
     life: &Lifetime,
 ) -> CliResult<()> {
     let config = session.current_config().await?;
-    let height = session.status().await?.final_height;
+    let height = session.client().final_height().await?;
     let mut proposal = GovernanceProposal {
         changes: changes
             .into_iter()

@@ -4,14 +4,14 @@
 use super::reconcile::{objects, show as show_comparison};
 use super::show::text;
 use super::verdict;
-use crate::error::{CliError, CliResult};
+use crate::error::{CliError, CliResult, Exit};
 use crate::files::checkpoint;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, short_stamp};
 use crate::session::Session;
 use crate::values::overrides::Override;
 use e2l_billing::{StatementFile, TariffMessage};
 use e2l_ledger::proof::Anchor;
-use e2l_query::{InvalidBill, Outcome, VerifiedBill, verify_bill};
+use e2l_query::{InvalidBill, Outcome, Reason, ReasonKind, VerifiedBill, verify_bill};
 use e2l_reader::Checkpoint;
 use e2l_reader::proof_file::difference;
 use futures::executor::block_on;
@@ -45,20 +45,42 @@ pub fn verify_statement(
         Arc::clone(&anchor),
         caller.map(Session::actor),
     ));
-    let mut verified = verified.map_err(|error| not_valid(file, &error))?;
-    let header = &verified.block.header;
-    if checkpoint.is_some_and(|known| known.height == header.height && known.header != header.digest()) {
-        let why = "it is from a different chain than your checkpoint";
-        return Err(not_valid(file, &InvalidBill::Unproven(why.to_owned())));
-    }
-    customer
-        .map(|customer| check_agreements(&verified, &anchor, customer))
-        .transpose()?;
+    let verified = verified
+        .map_err(|error| not_valid(file, &error))
+        .and_then(|verified| {
+            let header = &verified.block.header;
+            if checkpoint
+                .is_some_and(|known| known.height == header.height && known.header != header.digest())
+            {
+                let why = "it is from a different chain than your checkpoint";
+                return Err(not_valid(file, &InvalidBill::Unproven(why.to_owned())));
+            }
+            customer
+                .map(|customer| check_agreements(&verified, &anchor, customer))
+                .transpose()?;
+            Ok(verified)
+        });
+    let mut verified = verified.inspect_err(|error| print_refusal(error, format))?;
     verdict::allow(&mut verified.verdict, allowed);
     let printed = print(file, &verified, (checkpoint, customer.is_some()), format);
     // The verdict comes first, because a closed pipe ends the command with exit code 0.
     let message = format!("the statement is {}", verified.verdict.headline());
     verdict::fail_unless_valid(&verified.verdict, message).and(printed)
+}
+
+/// Gives scripts a verdict on a file that does not follow from its proofs.
+pub fn print_refusal(error: &CliError, format: Format) {
+    if format != Format::Table && error.exit() == Exit::Refused {
+        let reason = Reason {
+            code: ReasonKind::False,
+            text: error.to_string(),
+            is_waived: false,
+        };
+        let object =
+            json!({ "kind": "statement", "valid": false, "verdict": Outcome::Invalid, "reasons": [reason] });
+        // The error itself follows on standard error.
+        let _ = writeln!(std::io::stdout(), "{}", sanitise_json(&object.to_string()));
+    }
 }
 
 fn print(
@@ -104,7 +126,7 @@ fn print(
         let height = verified.verdict.checked_height;
         writeln!(
             out,
-            "\nA file cannot show what happened after block {height}. `e2l statement show` can."
+            "\nA file cannot show a cancellation, dispute or correction after block {height}.\n`e2l statement show` can."
         )?;
     }
     if let Some(comparison) = &verified.comparison {

@@ -111,7 +111,7 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
 /// Warns if a proposed tariff version has lines that match nothing, or overlaps the issuer's other tariffs.
 pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
     let others = coverage(session, &name.issuer, Some(name)).await?;
-    let height = session.status().await?.final_height;
+    let height = session.client().final_height().await?;
     let live = live_reader(session)?;
     let recordings = live
         .of(name)
