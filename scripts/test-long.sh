@@ -92,7 +92,8 @@ else
 fi
 cargo bench --workspace --locked --profile dev --bench statements
 # What `make test` leaves out.
-cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test execution --test networks -- --ignored
+cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test client --test consensus --test execution \
+    --test model --test networks -- --ignored
 cargo test --workspace --locked "${runner[@]}" --test networks adversary::
 CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path tests/fuzz/Cargo.toml --lib --locked
 scripts/fuzz.sh "${E2L_SECONDS:-60}"

@@ -92,6 +92,7 @@ fn three_voters_with_a_liar_keep_the_promises() {
 }
 
 #[test]
+#[ignore = "long"]
 fn four_voters_with_a_liar_keep_the_promises() {
     real::network::check(FOUR_WITH_LIAR);
 }

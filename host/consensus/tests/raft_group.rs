@@ -138,6 +138,7 @@ async fn a_leader_is_elected_and_keeps_the_lead_on_slow_lines_however_long_a_pro
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_large_proposal_reaches_followers_that_share_the_slowest_line() {
     let group = Group::found().await;
     propose_all(&group, 0..1).await;
@@ -152,6 +153,7 @@ async fn a_large_proposal_reaches_followers_that_share_the_slowest_line() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_leader_is_elected_where_a_round_trip_takes_more_than_a_second() {
     let mut group = Group::found().await;
     propose_all(&group, 0..1).await;

@@ -2,7 +2,7 @@
 //! other shares them with busy threads and with other sessions of its engine: every block is the same byte for byte, its
 //! outcomes, fuel and state root with it.
 //!
-//! `E2L_HOSTILE_CALLS` (default 100, and 1000 in `make test-long`) sets how often each is called, `E2L_SEED` their order.
+//! `E2L_HOSTILE_CALLS` (default 30, and 1000 in `make test-long`) sets how often each is called, `E2L_SEED` their order.
 
 #[path = "../../runtime/tests/common/crafted.rs"]
 #[allow(dead_code)]
@@ -148,7 +148,7 @@ fn note(seen: &mut [Seen], order: &[usize], block: &Block) {
 
 #[test]
 fn hostile_calls_end_alike_on_an_idle_and_on_a_loaded_host() {
-    let (times, seed) = (setting("E2L_HOSTILE_CALLS", 100), setting("E2L_SEED", 1));
+    let (times, seed) = (setting("E2L_HOSTILE_CALLS", 30), setting("E2L_SEED", 1));
     deep(|| {
         let tables = growing_tables();
         let members = network(&tables);

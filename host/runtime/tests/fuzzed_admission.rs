@@ -2,7 +2,7 @@
 //! compile those that are admitted is bounded. It happens in a process of its own, which the kernel ends when it takes too
 //! much memory or goes on for too long.
 //!
-//! `E2L_FUZZ_CASES` (default 3,000; `make test-long` takes more) sets how many, `E2L_SEED` which; `E2L_FUZZ_CASE` runs one case of the seed alone.
+//! `E2L_FUZZ_CASES` (default 1,000; `make test-long` takes more) sets how many, `E2L_SEED` which; `E2L_FUZZ_CASE` runs one case of the seed alone.
 // What is tested must know no disk and no process; the test measures its own.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -88,7 +88,7 @@ fn fuzz(places: &Path) {
     let cases = Cases::new(seed);
     let numbers = match setting("E2L_FUZZ_CASE") {
         Some(one) => one..one + 1,
-        None => 0..setting("E2L_FUZZ_CASES").unwrap_or(3_000),
+        None => 0..setting("E2L_FUZZ_CASES").unwrap_or(1_000),
     };
     let number = numbers.end - numbers.start;
     process::bound(DATA_BYTES, CPU_SECONDS + number / CASES_PER_CPU_SECOND);

@@ -105,6 +105,7 @@ async fn slow_line(listener: TcpListener, peer: SocketAddr) -> std::io::Result<(
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn a_large_answer_on_a_slow_line_is_awaited_while_it_arrives() {
     let (network, peer, _second) = two();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

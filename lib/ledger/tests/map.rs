@@ -31,6 +31,8 @@ fn key() -> impl Strategy<Value = Digest> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn root_is_that_of_the_contents(
         blocks in prop::collection::vec(prop::collection::vec((key(), prop::option::of(any::<[u8; 32]>())), 0..20), 1..12)

@@ -229,6 +229,7 @@ fn next_deployed(dev: &Loop) -> Value {
 }
 
 #[test]
+#[ignore = "long"]
 fn without_a_network_one_is_started_and_kept_and_ends_with_the_loop() {
     let contract = Contract::new();
     let own = contract.crate_dir.join("target/e2l-network");

@@ -228,6 +228,7 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_peer_is_replaced_by_its_actor_alone() {
     let mut network = Network::start(2);
     network.configure_synthetic(1, 500.0, 5000);

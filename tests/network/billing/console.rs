@@ -285,6 +285,7 @@ fn lie_as_told(file: PathBuf) -> Lie {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_a_lying_peer_says_gets_no_green_mark() {
     let mut scenario = shop();
     let members = Members::of(&scenario.network).unwrap();

@@ -206,6 +206,7 @@ fn what_was_signed_before_and_arrives_after_the_grace_is_recorded_anew_and_nothi
 }
 
 #[test]
+#[ignore = "long"]
 fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
     const EVENTS: u64 = 800;
     let fixture = CollectorNetwork::start(1);
@@ -265,6 +266,7 @@ fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_executable_that_is_not_on_the_list_is_refused_until_it_is() {
     const EVENTS: u64 = 600;
     let fixture = CollectorNetwork::start(2);

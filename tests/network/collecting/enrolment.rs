@@ -178,6 +178,7 @@ fn a_collector_renews_with_its_key_and_follows_a_new_authority() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_enrols_again_when_its_peer_has_forgotten_it_and_its_authority_is_dropped() {
     let mut network = Network::start(1);
     let home = host(&network, "host", &create_token(&network, &[]));

@@ -108,6 +108,7 @@ fn a_collector_that_falls_silent_is_noticed_by_every_actor() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_that_does_not_see_its_engine_says_so_on_the_ledger() {
     let network = Network::start(1);
     // Only a collector that has worked before waits for its engine.

@@ -120,6 +120,7 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
 
 /// One of the two may lie, and the other may lag.
 #[test]
+#[ignore = "long"]
 fn a_collector_that_two_peers_refuse_waits_for_the_third() {
     waits_while_refused(&["provider", "developer"], Reason::Forbidden);
 }

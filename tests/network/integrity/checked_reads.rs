@@ -203,6 +203,7 @@ fn what_no_checksum_protects_is_checked_by_the_read_that_needs_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_query_is_answered_as_of_the_height_that_is_asked_for() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -316,6 +316,7 @@ fn text(path: &Path) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_actors_resume_from_a_backup_when_all_disks_are_lost() {
     let (mut network, backup, _) = backed_up_under_load();
     for actor in Network::actors() {

@@ -75,6 +75,7 @@ impl Drop for Demo {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     let root = tempfile::tempdir().unwrap();
     let demo = Demo::start(root.path(), "my demo", &["--source", "synthetic"], None);
@@ -149,7 +150,7 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
             .env_remove("E2L_NETWORK");
         shell.output().unwrap().status.code().unwrap()
     });
-    assert_eq!(Vec::from_iter(codes), [0, 0, 0, 1], "show, verify, forge, verify");
+    assert_eq!(Vec::from_iter(codes), [0, 0, 0, 1], "list, verify, forge, verify");
 
     let entrance = output
         .split_whitespace()
@@ -224,6 +225,7 @@ fn commands_of(document: &Path) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_guide_to_the_first_bill_works_as_it_is_written() {
     let Some(docker) = Docker::reachable() else {
         let name = "the_guide_to_the_first_bill_works_as_it_is_written";

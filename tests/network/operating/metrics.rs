@@ -108,6 +108,7 @@ fn metrics_show_progress_and_damage() {
 }
 
 #[test]
+#[ignore = "long"]
 fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     let [metrics, ports @ ..]: [u16; 4] = free_ports();
     let mut network = Network::builder()

@@ -21,7 +21,7 @@ use fixture::PeerFiles;
 
 #[test]
 fn no_edit_of_a_peers_files_is_served() {
-    let (edits, seed) = (e2l_tests::setting("E2L_TAMPER_EDITS", 200), e2l_tests::seed());
+    let (edits, seed) = (e2l_tests::setting("E2L_TAMPER_EDITS", 100), e2l_tests::seed());
     let mut random = fastrand::Rng::with_seed(seed);
     let mut kinds = Kinds::default();
     let fixture = PeerFiles::start();

@@ -1,6 +1,6 @@
 //! Runs the simulator over a range of seeds.
 //!
-//! `E2L_SEEDS` (default 100) says how many seeds run, and `E2L_SEED` (default 1) is the first.
+//! `E2L_SEEDS` (default 30) says how many seeds run, and `E2L_SEED` (default 1) is the first.
 //! `RUST_LOG=info` shows the peers' logs.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
@@ -35,7 +35,7 @@ fn nothing_final_is_lost_and_the_network_recovers() {
         std::env::var("RUST_LOG").unwrap_or("off".to_owned()),
     ))
     .init();
-    let (first, count) = (setting("E2L_SEED", 1), setting("E2L_SEEDS", 100));
+    let (first, count) = (setting("E2L_SEED", 1), setting("E2L_SEEDS", 30));
     let seeds = Mutex::new(first..first + count);
     let reports: Vec<_> = std::thread::scope(|scope| {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);

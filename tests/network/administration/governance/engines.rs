@@ -13,6 +13,7 @@ fn once_declared(network: &Network, actor: &str, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn another_release_takes_over_where_its_engine_comes_into_force() {
     let next = binary("e2l-next-peer");
     let mut network = Network::builder().create();

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const EVENTS: u64 = 3000;
 
 #[test]
+#[ignore = "long"]
 fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     let network = Network::start(1);
     let mut collector = start_collector_of(&network, EVENTS);

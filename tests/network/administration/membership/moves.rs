@@ -300,6 +300,7 @@ fn a_move_is_tried_although_all_peers_answer() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_move_to_loopback_is_refused_if_another_peer_is_elsewhere() {
     let [provider, developer, user] = free_addresses();
     let mut network = Network::builder()

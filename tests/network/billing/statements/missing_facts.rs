@@ -98,6 +98,7 @@ fn a_run_or_a_pause_whose_end_was_lost_does_not_go_on_for_ever() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_issuer_cannot_hide_a_late_end_by_choosing_an_old_height() {
     let scenario = Scenario::start();
     let mut life = scenario.life("web", 1000, 900, &[PROJECT]);

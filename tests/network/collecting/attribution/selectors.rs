@@ -16,6 +16,7 @@ fn has(network: &Network, events: &str, text: &str) -> (bool, bool) {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_disk_of_one_network_has_a_name_id_or_label_of_the_others_containers() {
     let Some(engine) =
         PrivateEngine::start("no_disk_of_one_network_has_a_name_id_or_label_of_the_others_containers")

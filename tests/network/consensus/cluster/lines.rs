@@ -124,6 +124,7 @@ async fn small_batches_with_a_large_certificate_are_forwarded_over_a_slow_line()
 
 /// An audit fetches eight blocks at a time. Together these take longer than one call may take alone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn large_blocks_that_share_a_slow_line_all_arrive() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -57,6 +57,7 @@ fn status_of(path: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn one_command_starts_a_network_with_its_console() {
     let Some(fixture) = Artefacts::start("one_command_starts_a_network_with_its_console") else {
         return;
