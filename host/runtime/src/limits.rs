@@ -25,6 +25,9 @@ pub struct StaticLimits {
     pub function_work: u64,
     /// Estimated compilation work for all functions together, in the units of `function_work`.
     pub work: u64,
+    /// Estimated compilation work for each jump argument. The compiler may compute the value again at each
+    /// jump, because it moves no code out of a loop when fuel is counted.
+    pub argument_work: u64,
     /// Number of instructions in all functions, where an instruction counts 0, 1 or 4 times, depending on how
     /// costly it is to compile. This bounds the compilation time and the size of the compiled code.
     pub weight: u64,
@@ -62,6 +65,7 @@ impl Default for StaticLimits {
             operands: 1_000,
             function_work: 25_000_000,
             work: 100_000_000,
+            argument_work: 256,
             weight: 500_000,
             code_bytes: 2 << 20,
             parameters: 64,
@@ -82,8 +86,7 @@ impl StaticLimits {
     /// ledger.
     pub fn of_accepted() -> Self {
         Self {
-            function_work: u64::MAX,
-            work: u64::MAX,
+            argument_work: 0,
             set_globals: u32::MAX,
             imported_functions: u32::MAX,
             late_lowerings: u32::MAX,

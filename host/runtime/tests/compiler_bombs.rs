@@ -442,6 +442,9 @@ fn many_jump_arguments_are_refused_unless_the_component_is_on_the_ledger() {
     let component = holding(&[module(&bomb, 2_000, 1)]);
     assert!(matches!(check(&component), Err(AdmissionError::Limit { .. })));
     check_component(&component, &StaticLimits::of_accepted()).unwrap();
+    // No release has accepted this one.
+    let larger = holding(&[module(&bomb, 6_000, 1)]);
+    assert!(check_component(&larger, &StaticLimits::of_accepted()).is_err());
 }
 
 #[test]

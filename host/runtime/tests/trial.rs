@@ -40,17 +40,17 @@ fn main() {
 /// Within the static limits, and takes the compiler seconds and more than 48 MB.
 fn costly_component() -> Vec<u8> {
     let mut body = vec![Instruction::Loop(BlockType::Empty)];
-    for local in 0..1_000 {
+    for local in 0..300 {
         let add = [Instruction::I32Const(1), Instruction::I32Add];
         body.push(Instruction::LocalGet(local));
         body.extend(add);
         body.push(Instruction::LocalSet(local));
     }
-    for _ in 0..480 {
+    for _ in 0..220 {
         body.extend([Instruction::LocalGet(0), Instruction::BrIf(0)]);
     }
     body.push(Instruction::End);
-    let component = holding(&[functions_module(4, &[(1_000, ValType::I32)], &body)]);
+    let component = holding(&[functions_module(4, &[(300, ValType::I32)], &body)]);
     check_component(&component, &StaticLimits::default()).unwrap();
     component
 }

@@ -26,9 +26,6 @@ const VALUES_PER_UNIT: u64 = 4;
 /// Jump arguments that the register allocator scans per unit of cost. In the worst case it scans all jump
 /// arguments once for each value.
 const ARGUMENTS_PER_UNIT: u64 = 64;
-/// Compilation cost of each jump argument by itself. The compiler may compute the value again at each jump,
-/// because it moves no code out of a loop when fuel is counted.
-const ARGUMENT: u64 = 256;
 /// Branches that the compiler generates for a table instruction, because table elements are initialised
 /// lazily.
 const OF_TABLE: u64 = 8;
@@ -111,8 +108,9 @@ impl CompileCost {
         }
     }
 
-    /// Returns the estimated compilation cost, in units of about 100 ns.
-    pub fn total(&self) -> u64 {
+    /// Returns the estimated compilation cost, in units of about 100 ns, where each jump argument by itself
+    /// costs `argument_work`.
+    pub fn total(&self, argument_work: u64) -> u64 {
         let values = self.locals + self.operands + self.weight / WEIGHT_PER_VALUE;
         let of_branches = self
             .branches
@@ -129,7 +127,7 @@ impl CompileCost {
             .saturating_add(of_instructions)
             .saturating_add(of_rounds / VALUES_PER_UNIT)
             .saturating_add(of_jumps / ARGUMENTS_PER_UNIT)
-            .saturating_add(merges.arguments.saturating_mul(ARGUMENT))
+            .saturating_add(merges.arguments.saturating_mul(argument_work))
     }
 
     /// Counts an instruction's branches, and records the global that it sets. `self.merges` must have seen

@@ -128,9 +128,10 @@ fn count_work(work: &CompileCost, counts: &mut Counts, limits: &StaticLimits) ->
         work.operands,
         u64::from(limits.operands),
     )?;
+    let total = work.total(limits.argument_work);
     limit(
         "units of work for the compiler in one function",
-        work.total(),
+        total,
         limits.function_work,
     )?;
     limit(
@@ -138,7 +139,7 @@ fn count_work(work: &CompileCost, counts: &mut Counts, limits: &StaticLimits) ->
         work.set_globals.len() as u64,
         u64::from(limits.set_globals),
     )?;
-    counts.work += work.total();
+    counts.work += total;
     limit("units of work for the compiler", counts.work, limits.work)?;
     counts.weight += work.weight;
     limit("weighted instructions", counts.weight, limits.weight)
