@@ -49,7 +49,7 @@ impl<S: Source> Reader<'_, S> {
                 .filter(|reason| reason.code == ReasonKind::False);
             let texts = falsehoods.map(|reason| {
                 format!(
-                    "it builds on {name}/{earlier}, which can only be cancelled after it, and {}",
+                    "accepting it makes {name}/{earlier} final, which is not valid: {}",
                     reason.text
                 )
             });

@@ -81,7 +81,11 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
         "provider",
         &["statement", "show", "provider/shop/1", "--out", out],
     );
-    office.does("user", &["verify", out, "--genesis", genesis]);
+    let mut verify = office
+        .0
+        .network
+        .e2l_command("user", &["verify", out, "--genesis", genesis]);
+    super::validity::expect(&mut verify, 3, "line 1 is DISPUTED");
     assert_eq!(taken, 257, "16 MiB");
     office.does("provider", &["statement", "issue", "--out", out]);
 }
@@ -115,7 +119,7 @@ fn a_true_statement_is_not_accepted_on_top_of_a_false_one() {
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/2"],
-        "provider/shop/1 is WRONG",
+        "provider/shop/1 final, which is not valid: it is WRONG",
     );
 }
 

@@ -76,13 +76,20 @@ fn both_sides_can_exclude_what_a_thief_has_invented() {
     office.does("user", &exclude);
     assert_eq!(next(&mut office, "issue")["total"], refunded);
     assert_eq!(next(&mut office, "draft")["total"], "0.00");
-    // The statements from before and after the exclusion both verify.
+    // The statements from before and after the exclusion are both true, and the first is corrected.
     let [out, genesis] = ["statement.json", "genesis.json"].map(|name| office.0.network.root().join(name));
     let [out, genesis] = [&out, &genesis].map(|path| path.to_str().unwrap());
-    for (name, is_excluded) in [("provider/shop/2", false), ("provider/shop/3", true)] {
+    for (name, is_excluded, code, words) in [
+        ("provider/shop/2", false, 3, "corrected by statement 3"),
+        ("provider/shop/3", true, 0, "valid"),
+    ] {
         let shown = office.does("user", &["statement", "show", name, "--out", out]);
         assert_eq!(shown.contains("have excluded"), is_excluded, "{shown}");
-        office.does("developer", &["verify", out, "--genesis", genesis]);
+        let mut verify = office
+            .0
+            .network
+            .e2l_command("user", &["verify", out, "--genesis", genesis]);
+        super::validity::expect(&mut verify, code, words);
     }
 }
 
@@ -176,7 +183,13 @@ fn neither_side_can_suspend_an_exclusion_unseen() {
     say("user", "exclude");
     office.does(
         "user",
-        &["statement", "accept", "provider/shop/2", "--allow=unexcluded"],
+        &[
+            "statement",
+            "accept",
+            "provider/shop/2",
+            "--allow=unexcluded",
+            "--allow=too-high",
+        ],
     );
 
     // The agreed exclusion covers this narrower one.
