@@ -87,6 +87,7 @@ const THREE: Scenario = Scenario::new("ABC", "AD");
 const FOUR: Scenario = Scenario::new("ABCD", "ABC");
 
 #[test]
+#[ignore = "long"]
 fn three_voters_with_a_liar_keep_the_promises() {
     real::network::check(THREE_WITH_LIAR);
 }

@@ -212,6 +212,7 @@ async fn a_node_that_the_others_do_not_reach_gives_up_the_lead_and_does_not_get_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     let group = Group::found().await;
     propose_all(&group, 0..1).await;

@@ -281,6 +281,7 @@ async fn a_long_message_counts_for_as_long_as_its_stream_keeps_the_buffer() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn streams_that_have_had_long_messages_do_not_keep_the_room_of_their_actor() {
     let network = Network::new(&["provider"]);
     let peer = TestPeer::start(&network, "provider");

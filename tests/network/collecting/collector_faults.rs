@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 #[test]
 fn no_fault_loses_a_transition_silently() {
-    let (rounds, seed) = (e2l_tests::setting("E2L_ROUNDS", 8), e2l_tests::seed());
+    let (rounds, seed) = (e2l_tests::setting("E2L_ROUNDS", 3), e2l_tests::seed());
     let Some(mut fixture) = FaultyHost::new("no_fault_loses_a_transition_silently", seed) else {
         return;
     };

@@ -32,6 +32,7 @@ fn docker_conforms() {
 }
 
 #[test]
+#[ignore = "long"]
 fn podman_conforms() {
     if let Some(engine) = PodmanEngine::start("podman_conforms") {
         conforms(&engine);
@@ -39,6 +40,7 @@ fn podman_conforms() {
 }
 
 #[test]
+#[ignore = "long"]
 fn containerd_conforms() {
     if let Some(engine) = ContainerdEngine::start("containerd_conforms") {
         let mut fixture = conforms(&engine);

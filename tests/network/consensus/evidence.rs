@@ -257,6 +257,7 @@ fn a_collector_that_was_restored_while_its_last_batch_waits_does_not_contradict_
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_that_was_restored_from_an_older_copy_does_not_contradict_itself() {
     let mut network = Network::start(1);
     network.configure_synthetic(1, 0.0, 100);

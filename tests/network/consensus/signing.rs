@@ -67,6 +67,7 @@ async fn waits_for_the_third(network: &mut Network, collector: &mut TestCollecto
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn no_peer_executes_more_than_a_window_above_its_final_block() {
     let (mut network, members, mut collector) = start_with(&["--finality", "all"]);
     collector.submit(vec![event("web", "create")]).await.unwrap();

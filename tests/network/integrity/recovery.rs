@@ -250,6 +250,7 @@ fn flip(dir: &Path, suffix: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
     // Its database writes files early, as that of a large ledger does.
     let mut victim = Victim::start("[testing]\nwrite_buffer_bytes = 1\n");

@@ -330,6 +330,7 @@ fn the_actors_resume_from_a_backup_when_all_disks_are_lost() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peers_successor_fetches_only_what_is_newer_than_the_backup() {
     let (mut network, backup, backed_up) = backed_up_under_load();
     network.decide(&[

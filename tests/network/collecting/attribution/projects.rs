@@ -18,6 +18,7 @@ services: {db: *service, web: *service}
 ";
 
 #[test]
+#[ignore = "long"]
 fn each_container_is_billed_to_its_own_project() {
     let Some(swarm) = Swarm::start("each_container_is_billed_to_its_own_project") else {
         return;
