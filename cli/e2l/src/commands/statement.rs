@@ -179,7 +179,8 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
 
 /// Accepts a statement if its verdict is valid, and withdraws its answered disputes.
 async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
-    let mut acceptance = live_reader(session)?
+    // The checks read most pages twice, and this reader fetches each only once.
+    let mut acceptance = FileReader::new(session)?
         .reader()
         .acceptance(&name.tariff, name.number)
         .await?;
