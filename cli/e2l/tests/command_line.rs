@@ -390,3 +390,20 @@ fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
         assert!(certificate.is_issued_by(&der(&new)), "{file}");
     }
 }
+
+#[test]
+fn a_bill_saved_as_pdf_is_told_to_carry_no_proofs() {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(
+        directory.path().join("bill.pdf"),
+        b"%PDF-1.4\n%\xe2\xe3\xcf\xd3\n",
+    )
+    .unwrap();
+    let genesis = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/proof_files/genesis.json");
+    let output = run(directory.path(), &["verify", "bill.pdf", "--genesis", genesis]);
+    fails(
+        &output,
+        2,
+        &["bill.pdf is not UTF-8 text", "a PDF carries no proofs"],
+    );
+}

@@ -89,6 +89,7 @@ fn the_kept_bill_is_valid_with_any_line_ends() {
     verify(&html()).unwrap();
     verify(&html().replace('\n', "\r\n")).unwrap();
     verify(&format!("\u{feff}{}", html())).unwrap();
+    verify(&(html() + "\n \n")).unwrap();
 }
 
 #[test]

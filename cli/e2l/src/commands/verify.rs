@@ -20,6 +20,8 @@ use std::path::{Path, PathBuf};
 
 /// Largest file that is read, in bytes.
 const MAX_FILE: u64 = 256 << 20;
+/// What to do about a file that is no proof.
+const OTHER_FILE: &str = "name the .html or .json file as `--out` has written it; a PDF carries no proofs";
 
 /// Arguments of `e2l verify`.
 #[derive(Debug, Clone, clap::Args)]
@@ -220,10 +222,15 @@ fn read_text(path: &Path) -> CliResult<String> {
                 "{} has {length} bytes, at most {MAX_FILE} are read",
                 path.display()
             ),
-            "name a file that `e2l history --out` has written",
+            OTHER_FILE,
         ));
     }
-    std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))
+    std::fs::read_to_string(path).map_err(|error| match error.kind() {
+        std::io::ErrorKind::InvalidData => {
+            CliError::usage(format!("{} is not UTF-8 text", path.display()), OTHER_FILE)
+        }
+        _ => CliError::file("read", path, &error),
+    })
 }
 
 fn read(args: &VerifyArgs) -> CliResult<ProofFile> {
@@ -231,7 +238,7 @@ fn read(args: &VerifyArgs) -> CliResult<ProofFile> {
     strict_json::read(&read_text(path)?).map_err(|error| {
         CliError::usage(
             format!("{} is not a proof file: {}", path.display(), quoted(error)),
-            "name a file that `e2l history --out` has written",
+            OTHER_FILE,
         )
     })
 }

@@ -19,10 +19,11 @@ pub fn write(page: &str, json: &str) -> String {
 /// Compares the bill `shown` with the correct one, `written`. Returns the first line that differs, as text
 /// from each bill; `None` if the bills are equal.
 ///
-/// Line ends and a byte order mark are ignored: mail programs and editors change them, and browsers do not
-/// show them.
+/// Line ends, blank lines at the end and a byte order mark are ignored: mail programs and editors change
+/// them, and browsers do not show them.
 pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
     let shown = shown.strip_prefix('\u{feff}').unwrap_or(shown);
+    let [shown, written] = [shown, written].map(str::trim_ascii_end);
     let mut pairs = shown
         .lines()
         .map(Some)
