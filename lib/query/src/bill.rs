@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// A statement file whose statement and page follow from its proofs. Its verdict says whether it may be paid.
 #[derive(Debug, Clone)]
 pub struct VerifiedBill {
-    /// Whether the statement may be paid.
+    /// The verdict on the statement.
     pub verdict: Verdict,
     /// The message that issued the statement; `None` for a draft.
     pub issued: Option<TariffMessage>,

@@ -12,11 +12,11 @@ use e2l_usage::SHORT_ID;
 pub struct CheckedStatement {
     /// The tariff's messages.
     pub record: Record,
-    /// What the statement is computed from.
+    /// The inputs from which the statement is computed.
     pub evidence: Evidence,
     /// The recomputed statement. It equals the issued one unless the verdict [is false](Verdict::is_false).
     pub statement: Statement,
-    /// Whether the statement may be paid.
+    /// The verdict on the statement.
     pub verdict: Verdict,
 }
 

@@ -72,7 +72,7 @@ pub struct Heading {
     pub zone: String,
 }
 
-/// What a period costs under one tariff.
+/// The cost of a period under one tariff.
 #[derive(Debug, Clone, Serialize)]
 pub struct PeriodCost {
     /// The tariff.
@@ -107,12 +107,12 @@ pub struct LastStatement {
     pub number: u32,
     /// The total that the issuer has signed.
     pub total: String,
-    /// Whether it is accepted or disputed.
+    /// The statement's state, such as accepted or disputed.
     #[serde(serialize_with = "json::optional_text")]
     pub state: Option<State>,
 }
 
-/// What one container has cost under one tariff.
+/// The cost of one container under one tariff.
 #[derive(Debug, Clone, Serialize)]
 pub struct ContainerCost {
     /// The tariff.
@@ -123,7 +123,7 @@ pub struct ContainerCost {
     pub total: String,
     /// The container's limits or requests in words, each with the time since which it holds.
     pub limits: Vec<(Time, String)>,
-    /// Whether `limits` has limits or requests.
+    /// The kind of the amounts in `limits`: limits or Kubernetes requests.
     pub basis: Basis,
     /// Whether a rate has tiers or a free quantity.
     pub has_tiers: bool,

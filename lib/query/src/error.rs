@@ -17,7 +17,7 @@ pub enum QueryError<E> {
     Request {
         /// The problem.
         what: String,
-        /// What the user can do about it.
+        /// The next step for the user.
         next: &'static str,
     },
     /// The tariff does not exist, is not agreed, or cannot be computed.
@@ -25,7 +25,7 @@ pub enum QueryError<E> {
     Tariff {
         /// The problem.
         what: String,
-        /// What the user can do about it.
+        /// The next step for the user.
         next: String,
     },
     /// The ledger has something that only a later release can read.

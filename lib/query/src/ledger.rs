@@ -104,7 +104,7 @@ pub enum CallSummary {
     },
     /// Any other call.
     Other {
-        /// What the sender did.
+        /// The sender's action.
         words: String,
     },
 }

@@ -79,7 +79,7 @@ pub enum Question {
         /// How many blocks to list.
         count: u32,
     },
-    /// What a period costs under the viewer's tariffs.
+    /// The cost of a period under the viewer's tariffs.
     Cost {
         /// The days whose total cost is wanted.
         period: Days,
@@ -88,7 +88,7 @@ pub enum Question {
         /// The current time.
         now: Time,
     },
-    /// What one container has cost under the viewer's tariffs.
+    /// The cost of one container under the viewer's tariffs.
     ContainerCost {
         /// The container's full id.
         id: String,

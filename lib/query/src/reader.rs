@@ -37,7 +37,7 @@ impl<'a, S: Source> Reader<'a, S> {
         Fetcher::new(self.verifier, name.clone(), self.cache)
     }
 
-    /// Whether the billing contract is deployed.
+    /// Returns `true` if the billing contract is deployed.
     pub(crate) fn has_billing(&self) -> bool {
         self.verifier.anchor().newest().chaincode(CHAINCODE).is_some()
     }

@@ -19,9 +19,9 @@ use std::collections::BTreeMap;
 pub struct RecomputedStatement {
     /// The statement.
     pub statement: Statement,
-    /// Whether it may be paid.
+    /// The verdict on the statement.
     pub verdict: Verdict,
-    /// Whether it is accepted, disputed or cancelled.
+    /// The statement's state, such as accepted, disputed or cancelled.
     #[serde(serialize_with = "json::optional_text")]
     pub state: Option<State>,
     /// The billed period in words.
@@ -44,7 +44,7 @@ pub struct RecomputedStatement {
     pub runs: Vec<Vec<BilledRun>>,
 }
 
-/// What one line bills for one run or container.
+/// One line's charge for one run or container.
 #[derive(Debug, Clone, Serialize)]
 pub struct BilledRun {
     /// The container's id.
@@ -61,7 +61,7 @@ pub struct BilledRun {
     pub exit_code: Option<i64>,
     /// The container's limits or requests in words, each with the time since which it holds.
     pub limits: Vec<(Time, String)>,
-    /// Whether `limits` has limits or requests.
+    /// The kind of the amounts in `limits`: limits or Kubernetes requests.
     pub basis: Basis,
 }
 

@@ -22,7 +22,7 @@ const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 pub struct Tariffs {
     /// The tariffs, ordered by name.
     pub tariffs: Vec<ListedTariff>,
-    /// Whether the billing contract is deployed.
+    /// `true` if the billing contract is deployed.
     pub is_deployed: bool,
     /// The actor who has asked; `None` if the contract is not deployed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct Tariff {
     pub agreed: Option<u32>,
     /// The version that awaits the customer's answer.
     pub open: Option<usize>,
-    /// What that version changes, compared with the version before it, in words.
+    /// That version's differences from the previous version, as text.
     pub changes: Vec<String>,
     /// When the tariff ends, if it does.
     pub until: Option<Time>,
@@ -80,14 +80,14 @@ pub struct ListedStatement {
     pub until: Time,
     /// When it was issued.
     pub issued: Time,
-    /// Whether it is accepted, disputed or cancelled.
+    /// The statement's state, such as accepted, disputed or cancelled.
     #[serde(serialize_with = "json::optional_text")]
     pub state: Option<State>,
     /// The later statement that corrects it.
     pub corrected_by: Option<u32>,
 }
 
-/// What the issuer or the customer has said about a tariff or a statement.
+/// A message of the issuer or the customer about a tariff or a statement.
 #[derive(Debug, Clone, Serialize)]
 pub struct Message {
     /// The message's content.

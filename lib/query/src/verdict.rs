@@ -7,7 +7,7 @@ use serde::{Serialize, Serializer};
 /// At most this many reasons of one kind are spelled out.
 const MAX_LISTED: usize = 5;
 
-/// Whether a statement may be paid, from best to worst.
+/// The outcome of a verdict, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
@@ -126,7 +126,7 @@ pub struct Reason {
     pub is_waived: bool,
 }
 
-/// Whether a statement may be paid, with all reasons against it. Amounts are in the statement's currency.
+/// The verdict on a statement, with all reasons against paying it. Amounts are in the statement's currency.
 #[derive(Debug, Clone, Serialize)]
 #[serde(remote = "Self")]
 pub struct Verdict {

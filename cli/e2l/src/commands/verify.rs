@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 /// Largest file that is read, in bytes.
 const MAX_FILE: u64 = 256 << 20;
-/// What to do about a file that is no proof.
+/// The advice for a file that is not a proof file.
 const OTHER_FILE: &str = "name the .html or .json file as `--out` has written it; a PDF carries no proofs";
 
 /// Arguments of `e2l verify`.

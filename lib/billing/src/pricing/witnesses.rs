@@ -17,14 +17,14 @@ use std::sync::Arc;
 /// Two collectors may differ by this much about a run's start or end, in nanoseconds.
 const TOLERANCE: i64 = 1_000_000_000;
 
-/// What one witness has recorded of the containers that one tariff version selects.
+/// One witness's recording of the containers that one tariff version selects.
 pub struct Witness {
     pub version: u32,
     pub gathered: Vec<Gathered>,
     pub collectors: Vec<(Recorder, Arc<Watch>)>,
 }
 
-/// What the witnesses of a statement's tariff versions have recorded.
+/// The witnesses' recordings for all tariff versions of a statement.
 #[derive(Default)]
 pub struct Witnesses {
     pub(crate) each: Vec<Witness>,

@@ -14,7 +14,7 @@ const CPU: u64 = 1_000_000_000;
 const GB: u64 = 1_000_000_000;
 const GIB: u64 = 1 << 30;
 
-/// What a unit counts.
+/// The quantity that a unit counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Counted {
     RunTime,
