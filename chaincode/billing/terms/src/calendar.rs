@@ -28,6 +28,11 @@ impl Calendar {
             .ok_or_else(|| "`time_zone_rule` is not a POSIX time zone rule".to_owned())
     }
 
+    /// Returns the time zone.
+    pub fn zone(&self) -> &TimeZone {
+        &self.0
+    }
+
     /// Returns the start of a day such as `2026-12-01`, or `None` if the text is not a valid date.
     pub fn day(&self, text: &str) -> Option<i64> {
         Day::parse(text)?;

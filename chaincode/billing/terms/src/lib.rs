@@ -33,7 +33,7 @@ pub use calendar::Calendar;
 pub use exchange::{Exchange, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
 pub use message::{Issued, Message, MessageOrigin, TariffAction};
-pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit};
+pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit, WHOLE_HOST};
 
 /// The member roles that may send messages about tariffs and statements.
 pub const ROLES: [&str; 2] = ["admin", "finance"];

@@ -16,6 +16,9 @@ const MAX_FEW: usize = 16;
 /// Maximum number of decimal places in an amount of money.
 const MAX_DECIMALS: u8 = 6;
 
+/// The [`Rate::default_limit`] by which a container without a limit counts as its whole host.
+pub const WHOLE_HOST: &str = "host";
+
 /// One version of a tariff: the prices, and the containers to which they apply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -58,7 +61,7 @@ pub struct Tariff {
     pub rounding: Rounding,
     /// The rates, 1 to 100. Each is billed independently of the others.
     pub lines: Vec<Rate>,
-    /// Taxes, each a percentage of the net sum. At most 16.
+    /// Taxes, each a percentage of what this version bills. At most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub taxes: Vec<Tax>,
     /// The legal details that turn the tariff's statements into invoices.
@@ -111,7 +114,7 @@ fn week() -> u32 {
     7
 }
 
-/// A tax on a statement's net sum.
+/// A tax on the amounts of a tariff's version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tax {
@@ -169,6 +172,10 @@ pub struct Rate {
     /// Whether a CPU or memory unit counts the containers' limits or their requests.
     #[serde(default, skip_serializing_if = "Basis::is_limits")]
     pub basis: Basis,
+    /// The limit that counts for a container without one: a decimal number of the unit's CPUs, GB or GiB, or
+    /// [`WHOLE_HOST`], which is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_limit: Option<String>,
     /// Price of one unit, a decimal number.
     pub price: String,
     /// How many units of each month cost nothing, a decimal number.
@@ -194,7 +201,7 @@ fn fully() -> String {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Basis {
-    /// The container's limits. A container without a limit is billed for all CPUs or memory of its host.
+    /// The container's limits. For a container without a limit, see [`Rate::default_limit`].
     #[default]
     Limits,
     /// The container's Kubernetes requests. A container without a request counts as zero.
@@ -326,7 +333,21 @@ impl Tariff {
     }
 }
 
+impl Unit {
+    fn is_metered(self) -> bool {
+        !matches!(
+            self,
+            Self::Second | Self::Hour | Self::Start | Self::Container | Self::Month
+        )
+    }
+}
+
 impl Rate {
+    /// Whether the line bills CPU or memory limits.
+    pub fn counts_limits(&self) -> bool {
+        self.per.is_metered() && self.basis.is_limits()
+    }
+
     fn check(&self) -> Result<(), String> {
         let of_line = |what: &str| format!("line `{}`: {what}", self.name.escape_debug());
         if !is_text(&self.name) {
@@ -338,14 +359,23 @@ impl Rate {
         if self.per == Unit::Month && (self.of.is_some() || self.free.is_some() || !self.tiers.is_empty()) {
             return Err(of_line("a monthly fee has no `of`, `free` or `tiers`"));
         }
-        let has_basis = !matches!(
-            self.per,
-            Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month
-        );
-        if self.basis == Basis::Requests && !has_basis {
+        if self.basis == Basis::Requests && !self.per.is_metered() {
             return Err(of_line(
                 "`basis` needs a `per` of CPUs or memory, such as cpu-hour",
             ));
+        }
+        match self.default_limit.as_deref() {
+            Some(_) if !self.counts_limits() => {
+                return Err(of_line(
+                    "`default_limit` needs a `per` of CPUs or memory, and no `basis` of requests",
+                ));
+            }
+            Some(limit) if limit != WHOLE_HOST && !is_decimal(limit) => {
+                return Err(of_line(
+                    "`default_limit` must be \"host\", or a number of the unit's CPUs, GB or GiB, such as 0.5",
+                ));
+            }
+            _ => {}
         }
         let tiers = self
             .tiers
