@@ -124,6 +124,8 @@ pub struct Alive {
     pub run: Option<String>,
     /// The run's start time, if it is known exactly, in nanoseconds since the Unix epoch.
     pub started_nano: Option<i64>,
+    /// The time of the container's last recorded event, in nanoseconds since the Unix epoch.
+    pub last_nano: i64,
 }
 
 impl Alive {
@@ -136,6 +138,7 @@ impl Alive {
                 .started
                 .filter(|moment| moment.exact)
                 .map(|moment| moment.nano),
+            last_nano: container.last_nano,
         });
         all.collect()
     }

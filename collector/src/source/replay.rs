@@ -1,6 +1,7 @@
 //! The source that replays a JSON recording of `docker events` or `podman events`.
 
 mod objects;
+mod open_runs;
 mod podman;
 
 use crate::base::clock::now_nano;
@@ -10,6 +11,7 @@ use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced}
 use e2l_ledger::event::Event;
 use futures::future::BoxFuture;
 use objects::Objects;
+use open_runs::OpenRuns;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -65,7 +67,7 @@ impl Pace {
 async fn replay(
     path: &Path,
     pace: ReplayPace,
-    skip: u64,
+    resume: Resume,
     events: mpsc::Sender<SourceItem>,
 ) -> Result<(), SourceError> {
     let unreadable = |source| SourceError::Read {
@@ -75,7 +77,13 @@ async fn replay(
     let mut file = tokio::fs::File::open(path).await.map_err(unreadable)?;
     let (mut objects, mut buffer, mut is_read) = (Objects::default(), vec![0; 64 << 10], false);
     let mut pace = Pace { pace, first: None };
-    let (mut position, mut has_events) = (0, skip > 0);
+    let (mut position, mut has_events, mut open_runs) = (0, resume.lines > 0, OpenRuns::default());
+    let give = async |mut event: Event, line: u64| {
+        event.received_nano = now_nano();
+        let since_nano = event.received_nano;
+        let sourced = Sourced::once(event, since_nano);
+        events.send(Sourced { line, ..sourced }.into()).await.is_ok()
+    };
     loop {
         let Some(mut object) = objects.ready.pop_front() else {
             if is_read {
@@ -87,32 +95,29 @@ async fn replay(
             continue;
         };
         position += 1;
-        if position <= skip {
+        let event = object.error.take().map_or_else(|| read(&object.text), Err);
+        event.iter().flatten().for_each(|event| open_runs.note(event));
+        if position <= resume.lines {
             continue;
         }
-        let event = object.error.take().map_or_else(|| read(&object.text), Err);
         let event = event.map_err(|why| SourceError::Line {
             path: path.to_owned(),
             line: object.line,
             excerpt: object.excerpt(),
             why,
         })?;
-        let Some(mut event) = event else { continue };
+        let Some(event) = event else { continue };
         has_events = true;
         tokio::select! {
             () = pace.wait(event.time_nano) => {}
             () = events.closed() => return Ok(()),
         }
-        event.received_nano = now_nano();
-        let since_nano = event.received_nano;
-        if events
-            .send(SourceItem::Event(Sourced {
-                line: position,
-                ..Sourced::once(event, since_nano)
-            }))
-            .await
-            .is_err()
-        {
+        if !give(event, position).await {
+            return Ok(());
+        }
+    }
+    for event in open_runs.into_events(&resume.alive) {
+        if !give(event, 0).await {
             return Ok(());
         }
     }
@@ -152,6 +157,6 @@ impl Source for ReplaySource {
         resume: Resume,
         events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
-        Box::pin(async move { replay(&self.path, self.pace, resume.lines, events).await })
+        Box::pin(async move { replay(&self.path, self.pace, resume, events).await })
     }
 }

@@ -23,8 +23,9 @@ pub const MANIFEST: &str = "_manifest.json";
 const VERSION: u32 = 1;
 /// Version of the rules by which new rows are computed. It is independent of the billing rules. Each file is
 /// verified by the version that it names, so every released version stays. Raise it whenever the same ledger
-/// would yield different rows.
-pub const RULES: u32 = 1;
+/// would yield different rows. Version 1 lacks the containers that a collector has been unable to confirm since
+/// before the day.
+pub const RULES: u32 = 2;
 
 /// The value of the field `kind`, which distinguishes a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -18,7 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 
-/// Without `--since`, at most this many days with events are exported from over a month before the genesis.
+/// Without `--since`, every day is exported from this many days before the genesis on: five years. Otherwise one
+/// container start with a clock set to 1970 would cause 20,000 files.
+const WHOLE_DAYS: i64 = 1826;
+/// Without `--since`, at most this many days with events are exported from before those.
 const EARLY_DAYS: usize = 100;
 
 /// The options of one [`Export::update`].
@@ -193,15 +196,15 @@ impl Update<'_> {
         let mut unchecked: BTreeSet<String> = files.keys().cloned().collect();
         let day_count = days.len() as u64;
         let (mut written, mut had_rows) = (0, true);
-        // Days without events get a usage file only from this day on. Otherwise one container start with a
-        // clock set to 1970 would cause 20,000 files.
         let filled_from = self.options.since.unwrap_or(self.before_genesis());
+        let mut left_out = 0;
         for (number, day) in (1..).zip(days) {
             progress(number, day_count);
             let known = files.get(&day.to_string());
             // If containers ran on the previous day, they may have usage on this day even without events.
-            let goes_on = self.table == Table::Usage && had_rows && day >= filled_from;
-            if !(with_events.contains(&day) || goes_on || known.is_some()) {
+            let goes_on = self.table == Table::Usage && had_rows;
+            if !(with_events.contains(&day) || goes_on && day >= filled_from || known.is_some()) {
+                left_out += usize::from(goes_on);
                 continue;
             }
             let known = known.filter(|known| self.is_there(known));
@@ -218,6 +221,7 @@ impl Update<'_> {
             // Save after each day, so that an interrupted export resumes here.
             self.save(manifest, &files, unchecked.is_empty())?;
         }
+        self.note_left_out(left_out, filled_from);
         for file in files.values_mut() {
             file.settled = self.table == Table::Events;
         }
@@ -250,10 +254,15 @@ impl Update<'_> {
         since.through(until).collect()
     }
 
-    /// Returns the day a month before the genesis. Events of earlier days come from wrong clocks, or from
+    /// Returns the day [`WHOLE_DAYS`] before the genesis. Events of earlier days come from wrong clocks, or from
     /// very old containers.
     fn before_genesis(&self) -> Day {
-        Day::of(self.verifier.anchor().created_nano().saturating_sub(31 * DAY))
+        Day::of(
+            self.verifier
+                .anchor()
+                .created_nano()
+                .saturating_sub(WHOLE_DAYS * DAY),
+        )
     }
 
     /// Returns the default first day. It is bounded, because a malicious collector can file an event under
@@ -262,13 +271,16 @@ impl Update<'_> {
         let before_genesis = self.before_genesis();
         let mut early = with_events.range(..before_genesis).rev().copied();
         let first = early.by_ref().take(EARLY_DAYS).last().unwrap_or(before_genesis);
-        let left_out = early.count();
-        if left_out > 0 {
+        self.note_left_out(early.count(), first);
+        first
+    }
+
+    fn note_left_out(&self, days: usize, before: Day) {
+        if days > 0 {
             (self.options.note)(&format!(
-                "{left_out} days before {first} are left out, because the network did not exist then: --since exports them"
+                "{days} days before {before} are left out, because the network did not exist then: --since exports them"
             ));
         }
-        first
     }
 
     /// Writes the manifest. Its block advances only if `are_current`, that is, if this update has compared

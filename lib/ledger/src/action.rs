@@ -32,6 +32,8 @@ pub enum Action {
     Remove,
     /// The collector recorded a container's labels again.
     Relabel,
+    /// A container still ran at the end of a replayed recording.
+    Running,
     /// A [`Gap`].
     Gap,
     /// An [`Inventory`].
@@ -45,6 +47,9 @@ pub enum Action {
 }
 
 impl Action {
+    /// The text of [`Action::Running`].
+    pub const RUNNING: &str = "running";
+
     /// Parses an event's `action`. The event's kind is not considered.
     #[inline]
     pub fn of(text: &str) -> Self {
@@ -62,6 +67,7 @@ impl Action {
             "stop" => Self::Stop,
             "remove" => Self::Remove,
             RELABEL_ACTION => Self::Relabel,
+            Self::RUNNING => Self::Running,
             Gap::ACTION => Self::Gap,
             Inventory::ACTION => Self::Inventory,
             EngineReport::ACTION => Self::Engine,

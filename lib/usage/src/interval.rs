@@ -14,6 +14,12 @@ pub struct Interval {
 }
 
 impl Interval {
+    /// All time.
+    pub const ALWAYS: Self = Self {
+        from: i64::MIN,
+        to: i64::MAX,
+    };
+
     /// Creates an interval. If `to` is before `from`, the interval is empty. That can happen because a
     /// container engine's clocks differ slightly.
     pub fn new(from: i64, to: i64) -> Self {
@@ -44,6 +50,16 @@ impl Interval {
         let first = others.partition_point(|other| other.to <= self.from);
         let others = others.get(first..).unwrap_or_default().iter();
         others.map_while(move |other| self.common(*other))
+    }
+
+    /// Cuts the interval at those of `moments` that lie within it, and returns the parts, ascending.
+    pub fn cut_at(self, moments: impl IntoIterator<Item = i64>) -> Vec<Self> {
+        let within = moments.into_iter().filter(|moment| self.contains(*moment));
+        let mut bounds = Vec::from_iter(within.chain([self.from, self.to]));
+        bounds.sort_unstable();
+        bounds.dedup();
+        let parts = bounds.iter().zip(bounds.iter().skip(1));
+        parts.map(|(from, to)| Self::new(*from, *to)).collect()
     }
 
     /// Returns the parts of this interval outside `others`, which must ascend and not overlap.

@@ -2,7 +2,7 @@
 //!
 //! All other code loops over [`Meter::ALL`], and keeps its values in a [`PerMeter`].
 
-use crate::collector::host::{CPU, HostResource};
+use crate::collector::host::{CPU, Host, HostResource};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Resources;
 use std::ops::{Index, IndexMut};
@@ -119,6 +119,13 @@ meters! {
         unit: ("MiB", 1 << 20),
         hourly_unit: ("GiB", 1 << 30),
         title: "REQ GIB-H",
+    }
+}
+
+impl Meter {
+    /// Returns how much of the meter a host has; `None` if that is unknown.
+    pub fn of_host(self, host: &Host) -> Option<u128> {
+        self.definition().capped_by?.of(host).filter(|amount| *amount > 0)
     }
 }
 

@@ -3,7 +3,7 @@
 use super::fast_clock::{FastClock, Report};
 use super::gaps::{GapIndex, HostGap};
 use super::host::{Capacity, Host, elapsed};
-use crate::interval::{Interval, LedgerPlace, held_at};
+use crate::interval::{Interval, LedgerPlace, held_at, merged};
 use crate::text::{beginning, shortened};
 use e2l_ledger::event::report::{
     EngineReport, Gap, GapKind, Heartbeat, Inventory, RunningContainer, UnconfirmedRun,
@@ -29,8 +29,9 @@ static UNKNOWN: Host = Host {
 pub struct Watch {
     first: Option<i64>,
     last: Option<i64>,
-    /// The days on which the collector has reported.
-    days: BTreeSet<Day>,
+    /// The days on which the collector has reported. Each has the earliest day since which a report of that
+    /// day could not confirm a run, or else itself.
+    days: BTreeMap<Day, Day>,
     alive: BTreeMap<String, BTreeSet<i64>>,
     paused: BTreeMap<String, BTreeSet<i64>>,
     gaps: Vec<HostGap>,
@@ -114,8 +115,14 @@ impl Watch {
         );
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
-        self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
+        let day = Day::of(event.time_nano);
+        let confirmed = self.days.entry(day).or_insert_with(|| {
+            self.size += 32;
+            day
+        });
         if let Some(heartbeat) = Heartbeat::of(event) {
+            let doubts = heartbeat.unconfirmed.iter().map(|run| Day::of(run.since_nano));
+            *confirmed = doubts.fold(*confirmed, Day::min);
             self.note_unconfirmed(heartbeat.unconfirmed, wanted);
         } else if let Some(inventory) = Inventory::of(event) {
             self.note_inventory(inventory, event.time_nano, wanted);
@@ -274,7 +281,16 @@ impl Watch {
 
     /// Returns the last day on which the collector reported, up to and including `until`.
     pub fn last_day(&self, until: Day) -> Option<Day> {
-        self.days.range(..=until).next_back().copied()
+        self.days.range(..=until).next_back().map(|(day, _)| *day)
+    }
+
+    /// Like [`last_day`](Self::last_day), but if the collector could not confirm some runs on that day, returns
+    /// the last day on which it could.
+    pub(crate) fn last_confirmed_day(&self, until: Day) -> Option<Day> {
+        self.days
+            .range(..=until)
+            .next_back()
+            .map(|(_, confirmed)| *confirmed)
     }
 
     /// Returns the collector's host, as it was last reported.
@@ -292,14 +308,29 @@ impl Watch {
         &self.index().hosts
     }
 
+    /// Returns the times in which the host had this name, ascending.
+    pub(crate) fn times_of_host(&self, name: &str) -> Vec<Interval> {
+        let (name, hosts) = (shortened(name), self.hosts());
+        let changes = || hosts.iter().skip(1).map(|(since, _)| *since);
+        let times = [i64::MIN]
+            .into_iter()
+            .chain(changes())
+            .zip(changes().chain([i64::MAX]));
+        let named = hosts
+            .iter()
+            .zip(times)
+            .filter(|((_, host), _)| host.name.as_deref() == Some(&name));
+        merged(named.map(|(_, (from, to))| Interval::new(from, to)).collect())
+    }
+
     /// Returns the changes of the host within `time`, ascending.
-    pub(crate) fn hosts_within(&self, time: Interval) -> &[(i64, Host)] {
+    pub fn hosts_within(&self, time: Interval) -> &[(i64, Host)] {
         let at = |nano: i64| self.hosts().partition_point(|(since, _)| *since < nano);
         self.hosts().get(at(time.from)..at(time.to)).unwrap_or_default()
     }
 
     /// Returns the gaps that overlap `time`, merged and ascending.
-    pub(crate) fn gaps_within(&self, time: Interval) -> &[Interval] {
+    pub fn gaps_within(&self, time: Interval) -> &[Interval] {
         self.index().gaps.overlapping(time)
     }
 

@@ -102,8 +102,10 @@ impl<S: Source> Gatherer<'_, S> {
                 }
                 (Some(first_report), _) => {
                     // Find the collector's last inventory before the period. It is in the log of the last day
-                    // on which the collector reported, or in the log before that one.
-                    let reported = watch.last_day(first).into_iter();
+                    // on which the collector reported and could read its container engine, or in the log
+                    // before that one.
+                    let confirmed = watch.last_confirmed_day(first).filter(|_| self.finds_unconfirmed);
+                    let reported = watch.last_day(first).into_iter().chain(confirmed);
                     reported
                         .flat_map(|reported| days.range(..=reported).rev().take(2))
                         .for_each(&mut read);

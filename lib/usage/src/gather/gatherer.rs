@@ -158,6 +158,8 @@ pub struct Gatherer<'a, S> {
     /// Index entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
     pub(super) listed_nano: i64,
     pub(super) excluded: Vec<Excluded>,
+    /// Whether to look for the containers that a collector has been unable to confirm since before the period.
+    pub(super) finds_unconfirmed: bool,
     /// The memory that the current question holds, counted against the read limit.
     pub(super) memory: MemoryUse,
     /// The progress callback. Its arguments are what is being read (`day` or `container`), how many are done,
@@ -190,6 +192,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
             excluded: Vec::new(),
+            finds_unconfirmed: true,
             memory: verifier.memory(),
             progress,
             as_of: std::sync::Mutex::default(),
@@ -203,6 +206,15 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn up_to(self, height: u64) -> Self {
         Self {
             up_to: Some(height),
+            ..self.finding_unconfirmed(false)
+        }
+    }
+
+    /// Sets whether to look for the containers that a collector has been unable to confirm since long before
+    /// the period. They add nothing to the lowest quantities.
+    pub fn finding_unconfirmed(self, finds_unconfirmed: bool) -> Self {
+        Self {
+            finds_unconfirmed,
             ..self
         }
     }

@@ -6,11 +6,14 @@ use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::days::summary::is_container;
 use crate::interval::DAY;
-use e2l_ledger::LogEntry;
+use e2l_ledger::event::Event;
 use e2l_ledger::event::labels::RELABEL_EVERY;
 use e2l_ledger::event::logs::Index;
+use e2l_ledger::event::report::Heartbeat;
+use e2l_ledger::{LogEntry, StateKey};
 use e2l_reader::Source;
 use futures::future::try_join_all;
+use futures::{StreamExt, TryStreamExt};
 
 /// Maximum age of a running container's last index entry, in nanoseconds. A collector records the container's
 /// labels again every [`RELABEL_EVERY`], which renews the entry. Three days are added: the collector may
@@ -28,13 +31,69 @@ impl<S: Source> Gatherer<'_, S> {
         lists: &[Index<'_>],
         question: Question<'_>,
     ) -> Result<(PeriodContainers, bool), S::Error> {
+        let from = question.period.from;
+        let (found, is_whole) = self.listed_since(lists, question, from).await?;
+        if is_whole || !self.finds_unconfirmed {
+            return Ok((found, is_whole));
+        }
+        // A collector renews no entries while it cannot read its container engine.
+        match self.confirmed_until(question.recorded_by, from).await? {
+            Some(confirmed) if confirmed < from => self.listed_since(lists, question, confirmed).await,
+            _ => Ok((found, is_whole)),
+        }
+    }
+
+    /// Returns the time up to which the collectors' newest heartbeats confirm all their runs. Collectors that
+    /// have been silent since before `heard_nano` do not count. `None` if no collector counts.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn confirmed_until(
+        &self,
+        recorded_by: Option<&str>,
+        heard_nano: i64,
+    ) -> Result<Option<i64>, S::Error> {
+        let mut collectors = Vec::new();
+        for actor in self.actors(recorded_by) {
+            collectors.extend(self.collectors(&actor).await?);
+        }
+        collectors.retain(|collector| recorded_by.is_none_or(|wanted| collector.is(wanted)));
+        let each = futures::stream::iter(collectors).map(|collector| self.newest_heartbeat(collector));
+        let heartbeats: Vec<_> = each.buffered(S::SMALL_PAGES_AT_ONCE).try_collect().await?;
+        let heard = heartbeats
+            .iter()
+            .flatten()
+            .filter(|event| event.time_nano >= heard_nano);
+        let confirmed = heard.map(|event| {
+            let runs = Heartbeat::of(event).unwrap_or_default().unconfirmed;
+            runs.iter()
+                .map(|run| run.since_nano)
+                .fold(event.time_nano, i64::min)
+        });
+        Ok(confirmed.min())
+    }
+
+    /// Reads a collector's newest heartbeat from the contract's state, where the block's time precedes it.
+    async fn newest_heartbeat(&self, collector: Recorder) -> Result<Option<Event>, S::Error> {
+        let key = StateKey::value(self.chaincode, format!("heartbeat/{collector}").as_bytes());
+        let (value, _) = self.verifier.state_value(&key).await?;
+        Ok(value.and_then(|value| Event::decode(value.get(size_of::<i64>()..)?).ok()))
+    }
+
+    /// Like [`listed`](Self::listed), for the containers that were confirmed to run at or after `from_nano`.
+    async fn listed_since(
+        &self,
+        lists: &[Index<'_>],
+        question: Question<'_>,
+        from_nano: i64,
+    ) -> Result<(PeriodContainers, bool), S::Error> {
         let mut readings = Vec::new();
         for list in lists {
             // Read the index of ids from its start. If the value is the id of an old container, we must know
             // that, so that a newer container with this value as its name does not match.
             let since = match list {
                 Index::Short(_) => 0,
-                _ => question.period.from.saturating_sub(FILED_WITHIN),
+                _ => from_nano.saturating_sub(FILED_WITHIN),
             };
             readings.extend(
                 self.actors(question.recorded_by)

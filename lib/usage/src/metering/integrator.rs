@@ -96,6 +96,16 @@ impl<'a> Integrator<'a> {
         reading
     }
 
+    /// Returns the times within `time` at which the container's limits, or the certainty of its pauses, may
+    /// change, ascending. The edges of its collector's gaps and the changes of its host are not among them.
+    pub fn changes_within(&self, time: Interval) -> impl Iterator<Item = i64> {
+        let first = self.stages.partition_point(|stage| stage.since <= time.from);
+        let stages = self.stages.get(first..).unwrap_or_default().iter();
+        stages
+            .map(|stage| stage.since)
+            .take_while(move |since| *since < time.to)
+    }
+
     /// Returns the totals of all time before `moment`.
     fn until(&self, moment: i64) -> Reading {
         let next = self.stages.partition_point(|stage| stage.since <= moment);

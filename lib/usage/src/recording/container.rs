@@ -2,13 +2,13 @@
 
 use super::attributes::Attributes;
 use super::duplicates::DuplicateDetector;
+use super::names::Names;
 use super::reused_ids::{ReuseDetector, can_be_reused};
 use crate::collector::recorder::Recorder;
 use crate::collector::watch::Watch;
 use crate::interval::Interval;
 use crate::runs::life::Life;
 use crate::runs::life_events::LifeEvents;
-use crate::text::shortened;
 use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, MISSING, REFUSED_AT};
 use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
 use e2l_ledger::event::logs::Recording;
@@ -50,9 +50,7 @@ pub struct Container {
     /// The attributes of the first event that has the container's image, plus the labels that the actors
     /// agreed on later.
     described: Attributes,
-    /// The container's names, oldest first. Long names are shortened, because a statement repeats the name
-    /// for each run.
-    names: Vec<String>,
+    pub(super) names: Names,
     /// Height and index of the first event.
     begun: (u64, u32),
     /// Whether the first event is the container's `create`.
@@ -90,7 +88,7 @@ impl Container {
             life_events: LifeEvents::default(),
             described: Attributes::default(),
             size: EMPTY,
-            names: Vec::new(),
+            names: Names::default(),
             begun,
             reuse: ReuseDetector::default(),
             has_reused_id: false,
@@ -141,12 +139,7 @@ impl Container {
             let before = std::mem::replace(&mut self.described, Attributes::of(&all));
             self.size += self.described.size() - before.size();
         }
-        if let Some(name) = event.attributes.get("name").map(|name| shortened(name))
-            && self.names.last().is_none_or(|last| *last != name)
-        {
-            self.size += name.len() as u64;
-            self.names.push(name.into_owned());
-        }
+        self.size += self.names.note(event);
     }
 
     /// Counts an event that only repeats an earlier one.
@@ -228,18 +221,18 @@ impl Container {
     /// Returns the container's last name, or else its short id. A name of more than 512 bytes is shortened.
     pub fn name(&self) -> &str {
         let short = self.id.get(..SHORT_ID).filter(|_| !self.id.contains('/'));
-        self.names
-            .last()
-            .map_or_else(|| short.unwrap_or(&self.id), String::as_str)
+        self.names.last().or(short).unwrap_or(&self.id)
     }
 
     /// Returns whether `text` is the container's id, an id prefix of at least 12 characters, or a current or
     /// former name.
     pub fn is_called(&self, text: &str) -> bool {
-        let is_id = self.id == text
-            || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
-        let name = shortened(text);
-        is_id || self.names.iter().any(|known| *known == name)
+        self.has_id(text) || self.names.contains(text)
+    }
+
+    /// Returns whether `text` is the container's id, or an id prefix of at least 12 characters.
+    pub(super) fn has_id(&self, text: &str) -> bool {
+        self.id == text || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text)
     }
 
     /// Returns the container's labels, as pairs of key and value.

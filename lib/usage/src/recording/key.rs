@@ -186,12 +186,25 @@ impl Filter {
         match &self.key {
             Key::Container => container.is_called(value),
             Key::Host | Key::Node => {
-                self.key.value(container, watch) == Some(shortened(value))
-                    || container.recorder.name == value
-                    || container.recorder.to_string() == value
+                self.key.value(container, watch) == Some(shortened(value)) || self.names_collector(container)
             }
             _ => self.matches(|name| container.attribute(name)),
         }
+    }
+
+    /// Returns the times in which the filter selects a container, ascending. The name of a container or a host
+    /// selects only while it is that name.
+    pub fn times(&self, container: &Container, watch: &Watch) -> Vec<Interval> {
+        match &self.key {
+            Key::Container if !container.has_id(&self.value) => container.names.times(&self.value, watch),
+            Key::Host | Key::Node if !self.names_collector(container) => watch.times_of_host(&self.value),
+            Key::Host | Key::Node => vec![Interval::ALWAYS],
+            _ => Vec::from_iter(self.holds(container, watch).then_some(Interval::ALWAYS)),
+        }
+    }
+
+    fn names_collector(&self, container: &Container) -> bool {
+        container.recorder.name == self.value || container.recorder.to_string() == self.value
     }
 
     /// Returns whether the filter selects a container with these attributes. Always false for the keys

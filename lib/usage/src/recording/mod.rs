@@ -14,4 +14,5 @@ pub mod exclusions;
 pub mod key;
 #[cfg(test)]
 mod long_name_tests;
+pub mod names;
 pub mod reused_ids;

@@ -635,7 +635,7 @@ impl LifeEvents {
 pub(crate) fn is_sign_of_life(action: &str) -> bool {
     matches!(
         Action::of(action),
-        Action::Start | Action::Pause | Action::Unpause
+        Action::Start | Action::Pause | Action::Unpause | Action::Running
     ) || is_probe(action)
 }
 

@@ -27,6 +27,12 @@ impl Share {
         self.0[meter]
     }
 
+    /// Returns this share, with `amount` in place of a missing limit of `meter`.
+    pub fn or(mut self, meter: Meter, amount: u64) -> Self {
+        self.0[meter].get_or_insert(amount);
+        self
+    }
+
     /// Returns whether the container has any Kubernetes request.
     pub fn has_requests(&self) -> bool {
         self.stated(true).next().is_some()
