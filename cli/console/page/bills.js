@@ -26,6 +26,7 @@ const prices = (terms, isAgreed) => [
     ["Line", (line) => [name(line.name), line.of && [" for ", name(line.of)]]],
     ["Price", (line) => [`${line.price} ${terms.currency} per ${line.basis ? "requested " : ""}${line.per}`, line.free && `, ${line.free} free a month`,
       line.tiers?.map((tier) => `, ${tier.price} above ${tier.above}`), line.paused !== "1" && `; paused time counts × ${line.paused}`,
+      line.default_limit && `; a missing limit counts as ${line.default_limit === "host" ? "the whole host" : line.default_limit}`,
       line.minimum_seconds > 0 && `; a run counts at least ${line.minimum_seconds} s`], "wraps"],
   ], terms.lines),
   note(`From ${terms.from} (`, name(terms.time_zone ?? "UTC"), ") for ", terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]),

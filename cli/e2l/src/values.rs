@@ -2,5 +2,7 @@
 
 pub(crate) mod collector_name;
 pub(crate) mod limits;
+pub(crate) mod month;
 pub(crate) mod overrides;
 pub(crate) mod peer_address;
+pub(crate) mod time_zone;

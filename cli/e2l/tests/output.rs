@@ -23,7 +23,7 @@ fn moments_in_every_form() {
         ("0", 0),
         ("1700000000", NOW),
         ("1700000000.000000001", NOW + 1),
-        ("1.5", 3 * SECOND / 2),
+        ("1700000000.5", NOW + SECOND / 2),
         ("2023-11-14T22:13:20Z", NOW),
         ("2023-11-14T23:13:20+01:00", NOW),
         ("2023-11-14T22:13:20.25Z", NOW + SECOND / 4),
@@ -97,21 +97,20 @@ fn what_is_no_moment_says_what_is() {
         "",
         "last week",
         "10",
+        "2026",
+        "202611",
+        "1.11",
         "-5",
         "5 m",
         "10x",
         "2023-13-01",
-        "1.0000000001",
+        "1700000000.0000000001",
         "99999999999999999999",
         "2023-11-14 25:00",
         "02-30 12:00:00",
         "2023-11-14T",
     ] {
         let read = parse_moment(text, NOW);
-        if text == "10" {
-            assert_eq!(read, Ok(10 * SECOND), "seconds since the epoch");
-            continue;
-        }
         assert!(read.unwrap_err().contains("10m"), "{text}");
     }
     assert!(parse_duration("99999999999999999d").is_err(), "overflows");

@@ -10,7 +10,7 @@
 //!            messages  containers' events                         with its proofs
 //! ```
 //!
-//! [`Coverage`] finds which of an issuer's tariffs bill a container, and [`reconcile()`] compares another
+//! [`BilledRuns`] finds which statements bill a container's time, and [`reconcile()`] compares another
 //! system's bill with a statement. Money is counted in [`Exact`] fractions, and each line is rounded once.
 //! Whether a statement is valid is decided in `e2l-query`.
 //!
@@ -54,21 +54,24 @@ pub use error::BillingError;
 pub use fetch::{Draft, Fetcher, Until};
 pub use file::{StatementFile, UnreadableFile, difference as page_difference};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
+pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
 pub use pricing::cost::{ContainerCost, Cost};
 pub use pricing::coverage::Coverage;
 pub use pricing::evidence::{Evidence, Recordings};
 pub use pricing::findings::Findings;
-pub use pricing::lines::{RunPart, sort_by_container};
+pub use pricing::lines::run_parts::{RunPart, sort_by_container};
+pub use pricing::parties::Succession;
 pub use pricing::preview::{Affected, Preview};
 pub use pricing::statement::Pricing;
 pub use pricing::swarm_claims::SwarmClaims;
+pub use pricing::unconfirmed::UnconfirmedRuns;
 pub use pricing::witnesses::{Unwitnessed, Witnesses};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, DifferenceKind, Precision, reconcile};
 pub use statement::focus;
 pub use statement::text::{Note, Row, deed_in_words};
 pub use statement::{
-    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, RULES, Reporting, ServiceAmount,
-    Statement, TaxAmount, TierPart,
+    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, NamedContainers, RULES, Reporting,
+    ServiceAmount, Statement, TaxAmount, TierPart,
 };
 pub use tariff::changes::{Change, changes};
 pub use tariff::record::{Record, State, TariffMessage, TariffName, accepted_periods, statement_of};

@@ -1,6 +1,7 @@
 //! Decides the [`Verdict`] on a statement. The same code reads from peers and from the proofs in a bill.
 
 use crate::error::QueryResult;
+use crate::old_rules::add_faults;
 use crate::reader::Reader;
 use crate::verdict::{ReasonKind, Verdict};
 use e2l_billing::{Draft, Evidence, Pricing, Record, State, Statement, TariffName, parse_exact, shortened};
@@ -114,6 +115,7 @@ impl<S: Source> Reader<'_, S> {
         verdict.unwitnessed =
             pricing.unwitnessed(witnesses.as_ref().unwrap_or(pricing.evidence().witnesses()));
         add_witnesses_reasons(&mut verdict, statement);
+        add_faults(&mut verdict, pricing, statement);
         add_later_changes(&mut verdict, record, statement);
         add_missing_consent(&mut verdict, record, statement, self.verifier.anchor());
         verdict.waive(|kind| match kind {

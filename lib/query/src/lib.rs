@@ -37,6 +37,7 @@ mod find;
 mod history;
 mod json;
 mod ledger;
+mod old_rules;
 mod question;
 mod reader;
 mod rows;

@@ -39,6 +39,8 @@ pub enum ReasonKind {
     SelfBilled,
     /// Whoever checks the file is neither its issuer nor its customer.
     OtherCustomer,
+    /// A fault of the older billing rules by which it was computed touches it.
+    OldRules,
     /// Its issuer has added charges that do not follow from the ledger.
     AddedCharges,
     /// It bills run time that no witness saw.
@@ -70,6 +72,7 @@ impl ReasonKind {
             Self::TooHigh | Self::Corrected => Some("too-high"),
             Self::Contradicted => Some("contradicted"),
             Self::IssuerOnly => Some("issuer-only"),
+            Self::OldRules => Some("old-rules"),
             Self::AddedCharges => Some("added-charges"),
             Self::Unwitnessed => Some("unwitnessed"),
             Self::Unconfirmed => Some("unconfirmed"),
@@ -89,7 +92,7 @@ impl ReasonKind {
     pub(crate) fn is_settled_by_acceptance(self) -> bool {
         matches!(
             self,
-            Self::AddedCharges | Self::Unwitnessed | Self::Unconfirmed | Self::Unexcluded
+            Self::OldRules | Self::AddedCharges | Self::Unwitnessed | Self::Unconfirmed | Self::Unexcluded
         )
     }
 
@@ -106,6 +109,7 @@ impl ReasonKind {
             Self::Draft => "ask for the issued statement",
             Self::IssuerOnly => "ask for a network that its issuer has not founded or run alone",
             Self::SelfBilled | Self::OtherCustomer => "pay only under a tariff that you have agreed to",
+            Self::OldRules => "ask its issuer to upgrade, to cancel it and to issue it again",
             Self::AddedCharges => "check the added charges against what you have ordered",
             Self::Unexcluded => "ask its issuer to agree to the exclusion, and to issue the statement again",
             Self::BilledTwice => "check that both tariffs are meant to bill these containers",

@@ -1,5 +1,6 @@
 //! Tariffs and statements: agreed on, issued, checked with no peer, disputed and accepted.
 
+mod dates;
 mod duplicates;
 mod fast_clocks;
 mod foreign;
@@ -7,23 +8,29 @@ mod forged_tasks;
 mod fractions;
 mod intruders;
 mod later_changes;
+mod limits;
 mod missing_facts;
+mod outages;
 mod padded;
+mod properties;
+mod random;
 mod refused;
 mod reused_ids;
 mod routine;
 mod silent_collectors;
 mod stolen_keys;
 mod terms;
+mod unbilled;
 mod unchecked;
 mod unconfirmed;
 mod validity;
 mod verdicts;
+mod versions;
 
 use e2l_event::Event;
 use e2l_tests::Scenario;
 use e2l_tests::{repository, run_python, said};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 const DAY: i64 = 86_400_000_000_000;
@@ -64,6 +71,39 @@ impl Office {
         self.does("user", &["tariff", "agree", "provider/shop"]);
     }
 
+    /// The provider proposes a version, and the user agrees to it. Returns what the proposal has said.
+    fn agree_to(&self, tariff: &Value) -> String {
+        let said = self.propose(tariff);
+        let name = format!("provider/{}", tariff["name"].as_str().unwrap());
+        self.does(
+            "user",
+            &[
+                "tariff",
+                "agree",
+                &name,
+                "--version",
+                &tariff["version"].to_string(),
+            ],
+        );
+        said
+    }
+
+    fn propose(&self, tariff: &Value) -> String {
+        let file = self.file("tariff.toml", &toml::to_string(tariff).unwrap());
+        words(&self.does("provider", &["tariff", "propose", file.to_str().unwrap()]))
+    }
+
+    /// What a command of the provider says, without line breaks. Its arguments have no spaces.
+    fn says(&self, command: &str) -> String {
+        words(&self.does("provider", &Vec::from_iter(command.split(' '))))
+    }
+
+    /// The statement that a command of the provider prints. Its arguments have no spaces.
+    fn statement(&self, command: &str) -> Value {
+        let arguments = Vec::from_iter(["statement"].into_iter().chain(command.split(' ')));
+        self.0.network.json("provider", &arguments)["statement"].take()
+    }
+
     /// The total of the next statement.
     fn total(&self) -> Value {
         self.0.network.json("user", &["statement", "draft"])["statement"]["total"].take()
@@ -82,10 +122,56 @@ impl Office {
         let output = self.0.network.e2l(actor, arguments);
         let text = said(&output);
         assert!(
-            !output.status.success() && text.contains(why),
+            !output.status.success() && words(&text).contains(why),
             "{arguments:?}: no `{why}` in {text}"
         );
     }
+}
+
+/// A text without its line breaks.
+pub(crate) fn words(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+/// How many seconds ago a day began in UTC. The scenario's time must be a whole second.
+fn ago(scenario: &Scenario, day: &str) -> i64 {
+    (scenario.now - e2l_usage::time_of(e2l_event::Day::parse(day).unwrap()).from) / 1_000_000_000
+}
+
+/// A scenario whose time is a whole second, so that events can fall on midnight.
+fn on_the_second() -> Scenario {
+    let mut scenario = Scenario::start();
+    scenario.now -= scenario.now % 1_000_000_000;
+    scenario
+}
+
+/// A tariff of 1 EUR an hour for the project `shop` from November 2026 on, with some fields replaced.
+fn hourly(name: &str, fields: Value) -> Value {
+    let tariff = json!({
+        "name": name, "version": 1, "customer": "user", "currency": "EUR", "from": "2026-11-01", "recorded_by": "provider",
+        "containers": ["project=shop"], "late_days": 36500, "lines": [{ "name": "Run time", "per": "hour", "price": "1" }],
+    });
+    with(&tariff, fields)
+}
+
+/// A copy of an object, with some fields replaced.
+fn with(object: &Value, fields: Value) -> Value {
+    let mut changed = object.clone();
+    changed
+        .as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    changed
+}
+
+/// One field of each item of a list, as text.
+fn column(list: &Value, field: &str) -> Vec<String> {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    list.as_array()
+        .unwrap()
+        .iter()
+        .map(|item| text(&item[field]))
+        .collect()
 }
 
 pub(crate) const TARIFF: &str = r#"
@@ -220,7 +306,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.is_refused(
         "provider",
         &["statement", "cancel", "provider/shop/1"],
-        "before it is accepted",
+        "before it is accepted next: `e2l statement list`",
     );
 
     // What becomes known later is a correction of the next statement.

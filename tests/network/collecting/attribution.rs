@@ -6,7 +6,7 @@ mod projects;
 mod recordings;
 mod selectors;
 
-use crate::billing::statements::TARIFF;
+use crate::billing::statements::{TARIFF, words};
 use e2l_tests::{Network, TIMEOUT, said, wait_until};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -54,9 +54,4 @@ fn agree(network: &Network, name: &str, selector: &str, change: impl FnOnce(Stri
 fn draft(network: &Network, name: &str, more: &[&str]) -> Value {
     let name = format!("provider/{name}");
     network.json("provider", &[&["statement", "draft", &name], more].concat())["statement"].take()
-}
-
-/// A text without its line breaks.
-fn words(text: &str) -> String {
-    Vec::from_iter(text.split_whitespace()).join(" ")
 }

@@ -232,6 +232,18 @@ fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
     // 348.6 hours with two CPUs: 5.00 + 3.49 + 13.94, and 19% VAT.
     assert_eq!(verdict["statement"]["total"], "26.69");
     released.e2l("user", &["statement", "accept", "provider/shop/2"]);
+
+    // The tariff goes on under this release's billing contract, which knows `default_limit`.
+    let id = released.e2l("provider", &["chaincode", "propose", "billing"]);
+    released.e2l("user", &["proposal", "approve", &id]);
+    let shown = released.e2l("user", &["tariff", "show", "provider/shop", "-o", "json"]);
+    let mut next = serde_json::from_str::<Value>(&shown).unwrap()["versions"][0].take();
+    (next["version"], next["from"]) = (json!(2), json!("2027-02-01"));
+    next["lines"] = json!([{ "name": "CPU", "per": "cpu-hour", "price": "0.02", "default_limit": "1" }]);
+    let file = released.network.root().join("next.toml");
+    std::fs::write(&file, toml::to_string(&next).unwrap()).unwrap();
+    released.e2l("provider", &["tariff", "propose", file.to_str().unwrap()]);
+    released.e2l("user", &["tariff", "agree", "provider/shop", "--version", "2"]);
     released.e2l("user", &["peer", "audit", "--replay"]);
 }
 

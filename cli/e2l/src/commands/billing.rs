@@ -1,14 +1,15 @@
 //! Shared by `e2l tariff` and `e2l statement`: finds tariffs, and sends messages to the billing contract.
 
 use crate::commands::events::moment;
-use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
-use crate::output::quoted;
+use crate::output::{parse_moment_in, quoted};
 use crate::session::Session;
 use crate::session::request::request;
+use crate::unix_now_nano;
+use crate::values::month::Month;
 use e2l_billing::contract::{Calendar, Exchange, Message, TariffAction, logs};
-use e2l_billing::{BillingError, CHAINCODE, Coverage, Fetcher, Record, TariffName, Until, statement_of};
+use e2l_billing::{BillingError, CHAINCODE, Fetcher, Record, TariffName, Terms, Until, statement_of};
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
@@ -73,14 +74,18 @@ pub fn live_reader(session: &Session) -> CliResult<LiveReader<'_>> {
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven.
-pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffName>) -> CliResult<Coverage> {
+pub async fn agreed_tariffs(
+    session: &Session,
+    issuer: &str,
+    except: Option<&TariffName>,
+) -> CliResult<Vec<Record>> {
     let (live, mut records) = (live_reader(session)?, Vec::new());
     for name in tariffs_of(session, [issuer.to_owned()].into()).await? {
         if name.issuer == issuer && Some(&name) != except && unagreed(session, &name).await?.is_none() {
             records.push(live.of(&name).record().await?);
         }
     }
-    Ok(Coverage::of(&records, session.anchor()))
+    Ok(records)
 }
 
 /// Returns the name of the actor that runs the command.
@@ -100,48 +105,48 @@ pub fn calendar(record: &Record) -> Calendar {
 /// Options that set the end of the next statement's period.
 #[derive(Debug, Clone, clap::Args)]
 pub struct EndArgs {
-    /// Bill up to the end of this month in the tariff's time zone, such as 2026-11
-    #[arg(long, value_name = "YEAR-MONTH", value_parser = first_day)]
-    month: Option<String>,
-    /// Bill up to this time, such as 2026-11-30 or 2h [default: as far as all collectors have reported]
-    #[arg(long, value_name = "MOMENT", value_parser = end, conflicts_with = "month")]
-    until: Option<Until>,
+    /// Bill up to the end of this month in the tariff's time zone, such as 2026-11, nov or last
+    #[arg(long, value_name = "MONTH")]
+    month: Option<Month>,
+    /// Bill up to this time in the tariff's time zone, such as 2h or 2026-12-01; a date is the first day that is
+    /// left out [default: as far as all collectors have reported]
+    #[arg(long, value_name = "MOMENT", value_parser = checked_moment, conflicts_with = "month")]
+    until: Option<String>,
 }
 
-/// Parses `--until`. Collectors' reports always lag, so `now` means the time up to which all collectors have
-/// reported.
-fn end(text: &str) -> Result<Until, String> {
-    match text {
-        "now" => Ok(Until::Reported),
-        _ => moment(text).map(Until::Moment),
-    }
-}
-
-fn first_day(text: &str) -> Result<String, String> {
-    month(text).map(|_| format!("{text}-01"))
+/// Checks a time that is parsed later, when its time zone is known.
+fn checked_moment(text: &str) -> Result<String, String> {
+    moment(text).map(|_| text.to_owned())
 }
 
 impl EndArgs {
-    /// Resolves the options to the end of a statement, in the tariff's time zone.
+    /// Resolves the options to the end of a statement, in the time zone of the version that applies then.
     ///
     /// # Errors
     /// The end is in the future.
     pub fn of(&self, record: &Record) -> CliResult<Until> {
-        let calendar = calendar(record);
-        let month = self.month.as_ref().map(|day| {
-            calendar
-                .day(day)
-                .map_or(i64::MAX, |first| calendar.month(first).end)
-        });
-        match month.map(Until::Moment).or(self.until) {
-            Some(Until::Moment(until)) if until > crate::unix_now_nano() => Err(CliError::usage(
+        let now = unix_now_nano();
+        let end = |terms: &Terms| match (self.month, self.until.as_deref()) {
+            (Some(month), _) => month.time(now, terms.calendar.zone()).map(|month| month.to),
+            // Collectors' reports always lag, so `now` means the time up to which they have reported.
+            (_, None | Some("now")) => None,
+            (_, Some(text)) => Some(parse_moment_in(text, now, terms.calendar.zone()).unwrap_or(i64::MAX)),
+        };
+        // Without an agreed version that this release can read, computing the statement says what is wrong.
+        let versions = record.agreed(u32::MAX).unwrap_or_default();
+        let applying = versions.iter().rfind(|terms| end(terms) >= Some(terms.from));
+        match applying
+            .or(versions.first())
+            .and_then(|terms| Some((terms, end(terms)?)))
+        {
+            Some((terms, until)) if until > now => Err(CliError::usage(
                 format!(
-                    "that period has not ended: it lasts until {:.19} UTC",
-                    crate::output::stamp(until)
+                    "that period has not ended: it lasts until {}",
+                    quoted(terms.time_in_words(until))
                 ),
                 "bill up to a moment that has passed, or omit --month and --until",
             )),
-            until => Ok(until.unwrap_or(Until::Reported)),
+            end => Ok(end.map_or(Until::Reported, |(_, until)| Until::Moment(until))),
         }
     }
 }
@@ -357,7 +362,7 @@ pub async fn send_message(
 fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
     match deed {
         _ if why.starts_with("this is no message") => DEPLOY.to_owned(),
-        _ if let Some(rest) = why.strip_prefix("only ") => {
+        _ if let Some(rest) = why.strip_prefix("only ").filter(|rest| !rest.starts_with("the ")) => {
             let actor = rest.split([' ', ',']).next().unwrap_or_default();
             format!(
                 "run it with --actor {}, or with that actor's --profile",

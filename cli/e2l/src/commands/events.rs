@@ -72,7 +72,7 @@ pub struct EventsArgs {
     /// seconds, now, today, yesterday, or an age such as 10m
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     pub since: Option<i64>,
-    /// Only events up to this time, written as for --since. With --follow, stop once they have all arrived
+    /// Only events up to this time, written as for --since; a date means its beginning. With --follow, stop once they have all arrived
     #[arg(long, value_name = "MOMENT", value_parser = last_moment)]
     pub until: Option<i64>,
     /// Only the newest N events; with --follow, also new ones (0: only new ones)

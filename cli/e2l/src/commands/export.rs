@@ -30,8 +30,8 @@ pub struct ExportArgs {
     /// From this day on, such as 2026-11-01 or today [default: the first day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     since: Option<Day>,
-    /// Up to this day, which is the last [default: the newest day that there is]
-    #[arg(long, value_name = "DAY", value_parser = day)]
+    /// Up to this day, which is the first that is left out [default: after the newest day that there is]
+    #[arg(long, value_name = "DAY", value_parser = last_day)]
     until: Option<Day>,
     /// Only what this actor has recorded; for runs and usage it may be one collector [default: all]
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
@@ -44,12 +44,14 @@ pub struct ExportArgs {
     chaincode: String,
 }
 
-/// Parses a time or `today`, and returns the day in UTC.
+/// Parses a time, and returns its day in UTC.
 fn day(text: &str) -> Result<Day, String> {
-    match text {
-        "today" => Ok(Day::of(crate::unix_now_nano())),
-        _ => moment(text).map(Day::of),
-    }
+    moment(text).map(Day::of)
+}
+
+/// Parses the end of a period, and returns the period's last day in UTC.
+fn last_day(text: &str) -> Result<Day, String> {
+    moment(text).map(|end| Day::of(end.saturating_sub(1)))
 }
 
 /// Creates or updates the export, and prints the path of its manifest.
@@ -62,7 +64,10 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         .zip(args.until)
         .is_some_and(|(since, until)| since > until)
     {
-        return Err(CliError::usage("--since is after --until", "swap them"));
+        return Err(CliError::usage(
+            "the period is empty",
+            "name a later day with --until: it is the first that is left out",
+        ));
     }
     if args.what == Table::Events && args.recorded_by.as_ref().is_some_and(|by| by.contains('/')) {
         return Err(CliError::usage(
@@ -97,9 +102,12 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     writeln!(std::io::stdout(), "{}", directory.join(MANIFEST).display())?;
     let rows: u64 = manifest.files.iter().map(|file| file.rows).sum();
     let files = manifest.files.len();
+    let days = manifest.files.first().zip(manifest.files.last());
     session.note(&format!(
-        "{rows} rows in {files} file{}, {written} new or changed; verified{}",
+        "{rows} rows in {files} file{}{}, {written} new or changed; verified{}",
         if files == 1 { "" } else { "s" },
+        days.map(|(first, last)| format!(" ({} to {})", first.day, last.day))
+            .unwrap_or_default(),
         scope.unwrap_or_default()
     ));
     Ok(())

@@ -7,6 +7,7 @@ mod bill_file;
 mod file;
 mod issue;
 mod list;
+mod readiness;
 mod reconcile;
 mod show;
 mod verdict;
@@ -254,7 +255,7 @@ fn amounts(statement: &Statement) -> String {
     let taxes = statement
         .taxes
         .iter()
-        .map(|tax| format!("{} {currency} {} ({}%)", tax.amount, tax.name, tax.percent));
+        .map(|tax| format!("{} {currency} {tax}", tax.amount));
     match Vec::from_iter(extras.chain(taxes)).as_slice() {
         [] => format!("{} {currency}", statement.total),
         parts => format!(

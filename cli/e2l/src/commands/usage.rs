@@ -23,7 +23,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use period::{PeriodArgs, month};
+pub use period::PeriodArgs;
 
 /// At most this many messages of one kind are printed about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 3;

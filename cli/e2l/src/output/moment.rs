@@ -32,7 +32,7 @@ pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64
             .and_then(|midnight| from_local(midnight, zone))
             .ok_or_else(|| "the clock is wrong".to_owned());
     }
-    if let Some((moment, names_zone)) = written(text, now_nano) {
+    if let Some((moment, names_zone)) = written(text, now_nano, zone) {
         let moment = nanos(moment).and_then(|nano| match names_zone {
             true => Some(nano),
             false => from_local(nano, zone),
@@ -45,7 +45,7 @@ pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64
     let age = parse_duration(text).map_err(|_| {
         format!(
             "`{text}` is not a moment: write now, today, yesterday, 2026-05-09, 2026-05-09 22:00, 2026-05-09T22:00:00Z, \
-             seconds since 1970, or an age such as 10m, 2h, 1h30m, 3d"
+             a Unix time such as 1778364000, or an age such as 10m, 2h, 1h30m, 3d"
         )
     })?;
     i64::try_from(age.as_nanos())
@@ -75,7 +75,7 @@ pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
 /// Parses a date, a time or both. Also returns whether the text names a time zone. If the year or the date is
 /// missing, as in the output of [`short_stamp`] and [`clock`], the latest matching time is chosen. That time
 /// may be up to an hour in the future, to allow for clock skew.
-fn written(text: &str, now_nano: i64) -> Option<(Timestamp, bool)> {
+fn written(text: &str, now_nano: i64, local: &TimeZone) -> Option<(Timestamp, bool)> {
     let utc = text.strip_suffix(" UTC");
     let text = utc.unwrap_or(text);
     let (date, time) = match text.split_once(['T', 't', ' ']) {
@@ -90,6 +90,11 @@ fn written(text: &str, now_nano: i64) -> Option<(Timestamp, bool)> {
     let seconds = if time.matches(':').count() == 1 { ":00" } else { "" };
     let on = |date: &str| format!("{date}T{time}{seconds}{zone}").parse::<Timestamp>().ok();
     let date_of = |moment| TimeZone::UTC.to_datetime(moment).date();
+    let now_nano = if names_zone {
+        now_nano
+    } else {
+        to_local(now_nano, local)?
+    };
     let latest = Timestamp::from_nanosecond(i128::from(now_nano)).ok()? + Duration::from_secs(3600);
     let mut dates: Box<dyn Iterator<Item = String>> = match date.len() {
         0 => Box::new((0..=1).map(|days| date_of(latest - Duration::from_secs(days * 86_400)).to_string())),
@@ -106,10 +111,11 @@ fn nanos(moment: Timestamp) -> Option<i64> {
 }
 
 /// Parses seconds since the Unix epoch with at most nine decimals, as `docker events --since` takes them.
+/// Apart from 0, they have at least nine digits: a shorter number is more likely a year, a month or a day.
 fn epoch_seconds(text: &str) -> Option<i64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty() || fraction.len() > 9 || !digits(whole) || !digits(fraction) {
+    if whole.len() < 9 && text != "0" || fraction.len() > 9 || !digits(whole) || !digits(fraction) {
         return None;
     }
     let nano: i64 = format!("{fraction:0<9}").parse().ok()?;

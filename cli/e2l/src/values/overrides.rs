@@ -12,6 +12,8 @@ pub enum Override {
     Contradicted,
     /// The same, although its issuer could have made up the ledger alone
     IssuerOnly,
+    /// The same, although today's billing rules give a lower total than the older ones that it has
+    OldRules,
     /// The same, although later events give a lower total; a later statement may correct it
     TooHigh,
     /// The same, although no Swarm manager confirms some of its containers as tasks
@@ -20,6 +22,8 @@ pub enum Override {
     Unwitnessed,
     /// The same, although it counts events which you have asked to exclude; or issue such a statement
     Unexcluded,
+    /// Issue a statement without the time of runs that a collector has not confirmed up to its end
+    Outage,
     /// Make the quorum depend on peers that do not answer. If they are gone for good, the ledger stops for ever
     AbsentPeers,
     /// Move a peer without trying the address. A wrong one stops a ledger that needs this peer

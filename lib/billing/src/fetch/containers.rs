@@ -5,6 +5,7 @@ use crate::error::BillingError;
 use crate::pricing::book::scopes;
 use crate::pricing::evidence::Recordings;
 use crate::pricing::witnesses::{Witness, Witnesses};
+use crate::statement::Rules;
 use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::Record;
 use crate::tariff::terms::Terms;
@@ -16,6 +17,8 @@ use std::collections::BTreeSet;
 /// The part of the ledger that a computation reads: up to a height, and without excluded events. Times are
 /// nanoseconds since the Unix epoch.
 pub(super) struct LedgerView {
+    /// The rules by which the containers are priced.
+    pub rules: Rules,
     pub height: u64,
     pub excluded: BTreeSet<Exclusion>,
     /// Only containers that may have run at or after this time are read.
@@ -30,6 +33,7 @@ impl LedgerView {
     /// Returns the view of the ledger at `height`, with the exclusions that were in force there.
     pub fn new(record: &Record, height: u64, since_nano: i64) -> Self {
         Self {
+            rules: Rules::NEWEST,
             height,
             excluded: record.exclusions_at(height),
             since_nano,
@@ -92,6 +96,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
         now_nano: i64,
     ) -> Result<Recordings, BillingError<S::Error>> {
         let view = LedgerView {
+            rules: Rules::NEWEST,
             height,
             excluded: BTreeSet::new(),
             since_nano: terms.from.min(now_nano),
@@ -185,6 +190,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
 
     fn recordings(&self, versions: Vec<Terms>, gathered: Vec<Gathered>, view: &LedgerView) -> Recordings {
         Recordings {
+            rules: view.rules,
             labels: LabelDays::of(&versions, self.verifier.anchor(), view.height),
             versions,
             gathered,

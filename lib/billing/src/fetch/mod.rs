@@ -1,11 +1,13 @@
 //! Fetches and verifies what pricing needs. No other module of this crate sends requests.
 //!
 //! This file reads a tariff's messages. `containers` reads the events of its containers, `statement` collects
-//! the evidence of one statement, and `swarm_tasks` reads the tasks that Swarm managers have listed.
+//! the evidence of one statement, `swarm_tasks` reads the tasks that Swarm managers have listed, and `unbilled`
+//! what statements leave out.
 
 mod containers;
 mod statement;
 mod swarm_tasks;
+mod unbilled;
 
 pub use statement::{Draft, Until};
 

@@ -3,15 +3,16 @@
 use super::Fetcher;
 use super::containers::LedgerView;
 use crate::error::BillingError;
+use crate::money::{number, round};
 use crate::pricing::book::scopes;
 use crate::pricing::corrections::{Corrections, OpenPeriod};
 use crate::pricing::evidence::{Evidence, Parameters, Recordings};
 use crate::pricing::last_reports::LastReports;
 use crate::pricing::witnesses::Witnesses;
-use crate::statement::{RULES, Statement};
+use crate::statement::{RULES, Rules, Statement};
 use crate::tariff::record::Record;
 use crate::tariff::terms::Terms;
-use billing_terms::{Calendar, Extra};
+use billing_terms::{Extra, Rounding, Tariff};
 use e2l_reader::{Source, Unproven, rfc3339};
 use e2l_usage::{Gathered, Interval, Recorder};
 
@@ -63,7 +64,7 @@ impl<S: Source> Fetcher<'_, S> {
             return Err(BillingError::Source(Unproven::Older { shown, newest }.into()));
         }
         let number = u32::try_from(record.exchange.statements.len() + 1).unwrap_or(u32::MAX);
-        check_rules(number, draft.rules)?;
+        let rules = check_rules(number, draft.rules)?;
         let versions = self.versions(record, number)?;
         let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
         let view = LedgerView::new(record, draft.height, since);
@@ -82,10 +83,11 @@ impl<S: Source> Fetcher<'_, S> {
                 .fold(until, i64::min);
         }
         if until <= since {
+            let terms = recordings.versions.iter().rfind(|terms| terms.from <= since);
             return Err(BillingError::request(
                 format!(
-                    "nothing is left to bill up to that end: the next statement begins at {} UTC",
-                    Calendar::default().show(since)
+                    "nothing is left to bill up to that end: the next statement begins at {}",
+                    terms.map_or_else(|| rfc3339(since), |terms| terms.time_in_words(since))
                 ),
                 "name a later end, or wait until the collectors and witnesses have reported more",
             ));
@@ -94,7 +96,7 @@ impl<S: Source> Fetcher<'_, S> {
             number,
             time: Interval::new(since, until),
             height: draft.height,
-            rules: draft.rules,
+            rules,
             extras: draft.extras.clone(),
         };
         self.evidence(record, parameters, recordings, witnesses).await
@@ -197,7 +199,7 @@ impl<S: Source> Fetcher<'_, S> {
 
     /// Returns the parameters of an issued statement; `None` if its period is empty. The period's start comes
     /// from [`begin`]: the start that the issuer has claimed is ignored.
-    fn as_issued(
+    pub(super) fn as_issued(
         &self,
         record: &Record,
         number: u32,
@@ -212,13 +214,13 @@ impl<S: Source> Fetcher<'_, S> {
                 "`e2l statement list` shows the statements",
             )
         })?;
-        check_rules(number, issued.rules)?;
+        let rules = check_rules(number, issued.rules)?;
         let since = begin(record, number, versions).filter(|since| *since < issued.until_nano);
         Ok(since.map(|since| Parameters {
             number,
             time: Interval::new(since, issued.until_nano),
             height: issued.height,
-            rules: issued.rules,
+            rules,
             extras: issued.extras.clone(),
         }))
     }
@@ -230,20 +232,19 @@ impl<S: Source> Fetcher<'_, S> {
         recordings: Recordings,
         witnesses: Witnesses,
     ) -> Result<Evidence, BillingError<S::Error>> {
-        for extra in &parameters.extras {
-            extra
-                .check()
-                .map_err(|what| BillingError::request(what, "write it like `Credit=-5.00`"))?;
-        }
         // If the period begins after the tariff's end, the statement has no lines, but can still carry
         // corrections. So use the last version that applied before the period's end.
         let mut versions = recordings.versions.iter();
         let last = versions.rfind(|terms| terms.from < parameters.time.to.min(terms.until));
+        let last_version = last.ok_or_else(|| self.nobody_agreed(record))?.tariff.clone();
+        check_extras(&parameters, &last_version)?;
+        let previous = record.before(parameters.number);
         Ok(Evidence {
             network: *self.verifier.anchor().network(),
             tariff: self.name.clone(),
-            last_version: last.ok_or_else(|| self.nobody_agreed(record))?.tariff.clone(),
-            previous_height: record.before(parameters.number).map(|before| before.height),
+            last_version,
+            previous_height: previous.map(|before| before.height),
+            has_given_up_runs: previous.is_some_and(|before| before.rules != Rules::V1 as u32),
             excluded: record.exclusions_at(parameters.height),
             corrections: self.corrections(record, &parameters).await?,
             parameters,
@@ -280,6 +281,7 @@ impl<S: Source> Fetcher<'_, S> {
             };
             let time = earlier.time;
             let view = |height, closed_nano| LedgerView {
+                rules: earlier.rules,
                 closed_nano,
                 ..LedgerView::new(record, height, time.from)
             };
@@ -298,12 +300,15 @@ impl<S: Source> Fetcher<'_, S> {
                 true => Some(self.read(versions, &view(new.height, i64::MAX)).await?),
                 false => None,
             };
-            corrections.add(OpenPeriod {
-                number,
-                time,
-                recordings: [before, now],
-                with_late_blocks,
-            });
+            corrections.add(
+                OpenPeriod {
+                    number,
+                    time,
+                    recordings: [before, now],
+                    with_late_blocks,
+                },
+                new.rules,
+            );
         }
         Ok(corrections)
     }
@@ -341,25 +346,45 @@ impl<S: Source> Fetcher<'_, S> {
     }
 }
 
-fn check_rules<E>(number: u32, rules: u32) -> Result<(), BillingError<E>> {
-    match (1..=RULES).contains(&rules) {
-        true => Ok(()),
-        false => Err(BillingError::Unsupported(format!(
-            "statement {number} was computed by version {rules} of the billing rules, and the newest that this release knows is {RULES}"
-        ))),
+/// Checks the amounts that the issuer adds. One with more decimals than the tariff's would keep the rows from
+/// adding up to the total.
+fn check_extras<E>(parameters: &Parameters, tariff: &Tariff) -> Result<(), BillingError<E>> {
+    for extra in &parameters.extras {
+        extra
+            .check()
+            .map_err(|what| BillingError::request(what, "write it like `Credit=-5.00`"))?;
+        let (amount, decimals) = (number(&extra.amount), tariff.decimals());
+        if parameters.rules != Rules::V1 && round(&amount, decimals, Rounding::Down) != amount {
+            return Err(BillingError::request(
+                format!(
+                    "`{}` is too exact: this tariff's amounts in {} have {decimals} decimals",
+                    extra.amount, tariff.currency
+                ),
+                "round the added amount",
+            ));
+        }
     }
+    Ok(())
+}
+
+fn check_rules<E>(number: u32, rules: u32) -> Result<Rules, BillingError<E>> {
+    Rules::of(rules).ok_or_else(|| {
+        BillingError::Unsupported(format!(
+            "statement {number} was computed by version {rules} of the billing rules, and the newest that this release knows is {RULES}"
+        ))
+    })
 }
 
 /// Returns the start of a statement's period: the end of the previous statement, or else the start of the
 /// tariff. `None` if no version is agreed.
-fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
+pub(super) fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
     let before = record.before(number).map(|issued| issued.until_nano);
     before.or_else(|| versions.first().map(|first| first.from))
 }
 
 /// Returns when an issued statement's period closes to corrections: `late_days` after its end, but not before
 /// it was issued. `None` if no version applies within the period.
-fn closing(record: &Record, statement: &Parameters, versions: &[Terms]) -> Option<i64> {
+pub(super) fn closing(record: &Record, statement: &Parameters, versions: &[Terms]) -> Option<i64> {
     let issued_nano = record
         .issued(statement.number)
         .map_or(0, |(_, message)| message.time_nano);

@@ -11,7 +11,7 @@ mod v1;
 pub use html::difference;
 
 use crate::reconcile::Bill;
-use crate::statement::Statement;
+use crate::statement::{RULES, Statement};
 use crate::tariff::record::Record;
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::Receipt;
@@ -121,8 +121,15 @@ impl StatementFile {
             Err(_) if !Self::is_html(text) => return Ok(None),
             _ => {}
         }
-        let file = strict_json::read(json).map_err(|error| UnreadableFile::Malformed(error.to_string()));
-        file.map(Some)
+        let file: Self =
+            strict_json::read(json).map_err(|error| UnreadableFile::Malformed(error.to_string()))?;
+        // The page of version 1 would hide what only later rules say.
+        match (file.version, file.statement.rules) {
+            (1, 2..=RULES) => Err(UnreadableFile::Malformed(
+                "its statement is newer than its version".to_owned(),
+            )),
+            _ => Ok(Some(file)),
+        }
     }
 
     /// Returns whether a text is HTML, and so can only be a bill.

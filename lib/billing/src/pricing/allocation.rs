@@ -3,8 +3,8 @@
 //! A line's amount is divided among the services in proportion to their shares of the line's quantity. So
 //! free units and tiers benefit all services alike.
 
-use super::book::{UsageBook, VersionScope};
-use super::lines::{billed, priced};
+use super::book::{UsageBook, VersionScope, priced};
+use super::lines::host_excess::HostExcess;
 use crate::money::{Exact, fixed, round, whole};
 use crate::statement::{CostGroup, ServiceAmount};
 use crate::tariff::measure::Quantity;
@@ -45,21 +45,27 @@ fn weights(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -
     if priced.rate.per == Unit::Month {
         return vec![(CostGroup::Fees, whole(1))];
     }
-    let mut quantities = BTreeMap::<CostGroup, Quantity>::new();
+    let (mut quantities, mut groups) = (BTreeMap::<CostGroup, Quantity>::new(), BTreeMap::new());
     for (usage, scope) in book.selected(scope, priced) {
         let group = match usage.container.placement().service {
             Some(_) => CostGroup::Service(Key::Service.of(usage.container, usage.watch)),
             None => CostGroup::NoService,
         };
+        groups.insert(usage.container.begun(), group.clone());
         let sum = quantities.entry(group).or_default();
         for (_, quantity) in usage.quantities(&usage.life, scope, priced) {
             *sum += quantity;
         }
     }
-    let each = quantities.into_iter();
-    each.map(|(group, quantity)| (group, billed(quantity.in_units(&priced.measure), scope)))
-        .filter(|(_, weight)| *weight > whole(0))
-        .collect()
+    let mut excess = HostExcess::of(scope, priced, book).by(|container| groups.get(&container));
+    let each = quantities.iter().map(|(group, quantity)| {
+        let above = excess.remove(&Some(group)).unwrap_or_default();
+        (
+            group.clone(),
+            scope.billed(quantity.in_units(&priced.measure)) - above,
+        )
+    });
+    each.filter(|(_, weight)| *weight > whole(0)).collect()
 }
 
 /// Sorts the cost groups by descending amount, and merges the smallest ones so that at most [`MAX_GROUPS`]

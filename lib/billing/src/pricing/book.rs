@@ -1,13 +1,15 @@
 //! The customer's containers, and the times in which each version of a tariff bills them.
 
+use crate::money::{Exact, round};
+use crate::statement::Rules;
 use crate::tariff::label_days::LabelDays;
-use crate::tariff::measure::Quantity;
+use crate::tariff::measure::{Quantity, Span, Window};
 use crate::tariff::terms::{PricedLine, Terms};
-use billing_terms::Unit;
+use billing_terms::{Bills, Unit};
 use e2l_ledger::Action;
 use e2l_usage::{
-    Container, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
-    continued_life, merged,
+    Container, End, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Uncertainty,
+    Watch, continued_life, merged,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,23 +42,48 @@ impl<'a> ContainerUsage<'a> {
     /// run covers the time outside all runs in which the container may also have run. `life` is `self.life`,
     /// or a modified copy.
     pub fn quantities<'b>(
-        &'b self,
+        &self,
         life: &'b Life,
-        scope: VersionScope<'b>,
-        priced: &'b PricedLine,
-    ) -> impl Iterator<Item = (Option<&'b Run>, Quantity)> {
-        let earliest = move |number: Option<usize>, from: i64| {
-            let event = number.map_or_else(
-                || next_event(self.container, from),
-                |number| self.first_record(number),
-            );
-            event.map_or(i64::MIN, |event| {
-                event.block_time_nano.saturating_sub(scope.terms.late())
-            })
-        };
-        priced
-            .measure
-            .of_runs(life, self.watch, (scope.since, scope.time), earliest)
+        scope: VersionScope<'_>,
+        priced: &PricedLine,
+    ) -> impl Iterator<Item = (Option<&'b Run>, Quantity)> + use<'b> {
+        let quantities = priced.measure.of_runs(life, self.watch, &self.window(scope));
+        life.runs.iter().map(Some).chain([None]).zip(quantities)
+    }
+
+    /// Returns the container's billable time under the line `priced` within `scope`.
+    pub fn spans(&self, scope: VersionScope<'_>, priced: &PricedLine) -> Vec<Span> {
+        priced.measure.spans(&self.life, &self.window(scope))
+    }
+
+    /// Returns a scope's time, without what was recorded more than `late_days` afterwards.
+    fn window(&self, scope: VersionScope<'_>) -> Window<impl Fn(Option<usize>, i64) -> i64> {
+        let late = scope.terms.late();
+        Window {
+            since: scope.since,
+            period: scope.time,
+            earliest: move |number: Option<usize>, from: i64| {
+                let event = number.map_or_else(
+                    || next_event(self.container, from),
+                    |number| self.first_record(number),
+                );
+                event.map_or(i64::MIN, |event| event.block_time_nano.saturating_sub(late))
+            },
+        }
+    }
+
+    /// Assumes that the open run, if there is one, has certainly lasted until `until`.
+    fn continue_until(&mut self, until: i64) {
+        if let Some(run) = self.life.runs.last_mut().filter(|run| run.end == End::Open) {
+            if let Some(pause) = run.pauses.last_mut().filter(|pause| pause.to == run.time.to) {
+                pause.to = pause.to.max(until);
+            }
+            run.time.to = run.time.to.max(until);
+            self.hull.to = self.hull.to.max(until);
+            self.life
+                .unknown
+                .retain(|unknown| unknown.why != Uncertainty::Unconfirmed);
+        }
     }
 
     /// Returns the event that first records the run with this index.
@@ -66,7 +93,7 @@ impl<'a> ContainerUsage<'a> {
 
     /// Returns whether the container may add to the line `priced` within `scope`. A run that ended just
     /// before the scope can still count, because it is extended to the line's minimum duration.
-    fn is_near(&self, scope: VersionScope<'_>, priced: &PricedLine) -> bool {
+    pub fn is_near(&self, scope: VersionScope<'_>, priced: &PricedLine) -> bool {
         let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
         Interval::new(self.hull.from, until).common(scope.time).is_some()
     }
@@ -139,9 +166,51 @@ fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [Even
 /// One container as each collector has recorded it, with that collector's reports about itself.
 type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 
+/// The hosts of the customer's containers. Each collector watches a host of its own, unless it has recorded a
+/// container that another collector of its actor has recorded too, on a host of the same name.
+pub struct Hosts<'a> {
+    /// For some collectors, one that sorts before it and watches the same host.
+    same: BTreeMap<&'a Recorder, &'a Recorder>,
+}
+
+impl<'a> Hosts<'a> {
+    fn of<'b>(containers: impl Iterator<Item = &'b Recordings<'a>>) -> Self
+    where
+        'a: 'b,
+    {
+        let mut hosts = Self {
+            same: BTreeMap::new(),
+        };
+        for recordings in containers.filter(|recordings| recordings.len() > 1) {
+            let mut firsts = BTreeMap::new();
+            for (&recorder, (_, watch)) in recordings {
+                let first = *firsts
+                    .entry((&recorder.actor, &watch.host().name))
+                    .or_insert(recorder);
+                let (one, other) = (hosts.of_collector(first), hosts.of_collector(recorder));
+                hosts
+                    .same
+                    .extend((one != other).then(|| (one.max(other), one.min(other))));
+            }
+        }
+        hosts
+    }
+
+    /// Returns the collector that stands for a collector's host.
+    pub fn of_collector(&self, mut collector: &'a Recorder) -> &'a Recorder {
+        while let Some(other) = self.same.get(collector) {
+            collector = other;
+        }
+        collector
+    }
+}
+
 /// The customer's containers with their runs. They are kept separately for each `recorded_by`: the actor or
 /// collector whose events a tariff version bills.
 pub struct UsageBook<'a> {
+    pub rules: Rules,
+    pub versions: &'a [Terms],
+    pub hosts: Hosts<'a>,
     usage: BTreeMap<&'a str, Vec<ContainerUsage<'a>>>,
     /// Pairs of recording actor and id, for Docker and Podman containers.
     ids: BTreeSet<(&'a str, &'a str)>,
@@ -151,7 +220,7 @@ pub struct UsageBook<'a> {
 impl<'a> UsageBook<'a> {
     /// Builds the book from the containers in `read`. If several collectors have recorded one container,
     /// their recordings are merged.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: &'a LabelDays) -> Self {
+    pub fn of(rules: Rules, versions: &'a [Terms], read: &'a [Gathered], labels: &'a LabelDays) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
@@ -183,6 +252,9 @@ impl<'a> UsageBook<'a> {
             });
         }
         Self {
+            rules,
+            versions,
+            hosts: Hosts::of(all.values()),
             usage: books,
             ids,
             labels,
@@ -194,6 +266,15 @@ impl<'a> UsageBook<'a> {
         self.usage
             .values_mut()
             .for_each(|all| all.retain(|usage| ids.contains(&usage.container.id)));
+        self
+    }
+
+    /// Assumes that all open runs have certainly lasted until `until`.
+    pub fn continued_until(mut self, until: i64) -> Self {
+        self.usage
+            .values_mut()
+            .flatten()
+            .for_each(|usage| usage.continue_until(until));
         self
     }
 
@@ -227,10 +308,33 @@ impl<'a> UsageBook<'a> {
         if priced.rate.per == Unit::Month {
             return Vec::new();
         }
-        let holds = |filter: &Filter| {
-            filter.holds(usage.container, usage.watch) && !self.is_id_of_another(filter, usage.container)
-        };
-        self.labels.billed(scope.terms, priced, scope.time, holds)
+        self.labels.billed(scope.terms, priced, scope.time, |filter| {
+            self.matches(usage, filter)
+        })
+    }
+
+    /// Returns the parts of a scope's time in which one of its selectors selects a container, ascending.
+    pub fn selected_by(
+        &self,
+        usage: &ContainerUsage<'_>,
+        scope: VersionScope<'_>,
+        filter: &Filter,
+    ) -> Vec<Interval> {
+        self.labels
+            .within(filter, scope.time, &self.matches(usage, filter))
+    }
+
+    /// Returns the times in which a selector matches a container, ascending.
+    fn matches(&self, usage: &ContainerUsage<'_>, filter: &Filter) -> Vec<Interval> {
+        match self.rules {
+            _ if self.is_id_of_another(filter, usage.container) => Vec::new(),
+            Rules::V1 => Vec::from_iter(
+                filter
+                    .holds(usage.container, usage.watch)
+                    .then_some(Interval::ALWAYS),
+            ),
+            Rules::V2 => filter.times(usage.container, usage.watch),
+        }
     }
 
     /// Returns the parts of a scope's time in which any line bills a container, ascending.
@@ -267,6 +371,29 @@ pub struct VersionScope<'a> {
     pub since: i64,
 }
 
+impl VersionScope<'_> {
+    /// Picks the lowest or the highest value, as the tariff's `bills` field says.
+    pub fn billed<T>(self, (least, most): (T, T)) -> T {
+        match self.terms.tariff.bills {
+            Bills::Lowest => least,
+            Bills::Highest => most,
+        }
+    }
+
+    /// Rounds an amount as the version says.
+    pub fn rounded(self, exact: &Exact) -> Exact {
+        round(exact, self.terms.tariff.decimals(), self.terms.tariff.rounding)
+    }
+}
+
+/// Iterates over the lines of all tariff versions in `scopes`, each with its version's scope.
+pub fn priced<'a>(
+    scopes: &'a [VersionScope<'a>],
+) -> impl Iterator<Item = (VersionScope<'a>, &'a PricedLine)> {
+    let each = scopes.iter();
+    each.flat_map(|scope| scope.terms.lines.iter().map(|priced| (*scope, priced)))
+}
+
 /// Splits an interval among the tariff's versions. Each version applies from its first day until the next
 /// version begins, or the tariff ends.
 pub fn scopes(versions: &[Terms], time: Interval) -> Vec<VersionScope<'_>> {
@@ -284,7 +411,6 @@ pub fn scopes(versions: &[Terms], time: Interval) -> Vec<VersionScope<'_>> {
 mod tests {
     use super::*;
     use e2l_ledger::Digest;
-    use e2l_usage::End;
 
     /// How many events each run shows, if the runs begin at these moments. One event happens at each moment
     /// before `until`.

@@ -3,13 +3,15 @@
 //! A statement's period *closes* when the tariff's `late_days` have passed since its end. After that, only a
 //! change of the exclusions can lead to a correction.
 
-use super::book::{UsageBook, VersionScope, scopes};
+use super::book::{UsageBook, VersionScope, priced, scopes};
 use super::evidence::Recordings;
 use super::late;
-use super::lines::{RunPart, amount, parts, parts_of, priced};
+use super::lines::amounts::amounts;
+use super::lines::run_parts::{RunPart, parts, parts_of};
 use super::witnesses::BilledTime;
 use crate::money::{Exact, fixed, whole};
-use crate::statement::{Correction, LateRun};
+use crate::statement::{Correction, LateRun, Rules};
+use billing_terms::Tax;
 use e2l_usage::Interval;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,11 +53,20 @@ impl RaisedPeriod {
     }
 }
 
+/// The correction of one line of an earlier statement.
+pub struct CorrectedLine {
+    pub correction: Correction,
+    /// The runs whose quantity has changed.
+    pub runs: Vec<RunPart>,
+    /// The taxes and the decimals of the line's tariff version.
+    pub taxes: Vec<Tax>,
+    pub decimals: u8,
+}
+
 /// The adjustments that a statement makes to earlier statements.
 #[derive(Default)]
 pub struct Corrections {
-    /// Each correction, with the runs whose quantity has changed.
-    pub lines: Vec<(Correction, Vec<RunPart>)>,
+    pub lines: Vec<CorrectedLine>,
     /// The part of the corrections' amounts that is for unproven usage.
     pub uncertain: Exact,
     /// Run time that is not billed, because it was reported after its period had closed to corrections.
@@ -68,30 +79,44 @@ pub struct Corrections {
 
 impl Corrections {
     /// Adds a correction for each line whose amount has changed. Periods are added one at a time, so that a
-    /// statement that corrects years of them need not hold all their events.
-    pub fn add(&mut self, period: OpenPeriod) {
+    /// statement that corrects years of them need not hold all their events. `rules` are those of the
+    /// correcting statement.
+    pub fn add(&mut self, period: OpenPeriod, rules: Rules) {
         let [_, newer] = &period.recordings;
         let scopes = scopes(&newer.versions, period.time);
         let books = period.recordings.each_ref().map(Recordings::book);
         let mut raised = BTreeSet::new();
-        for ((scope, priced), line) in priced(&scopes).zip(1..) {
-            let [(before, was_uncertain), (now, uncertain)] =
-                books.each_ref().map(|book| amount(scope, priced, book));
-            if before != now {
-                let correction = Correction {
-                    statement: period.number,
-                    line,
-                    name: priced.rate.name.clone(),
-                    before: fixed(&before, scope.terms.tariff.decimals()),
-                    now: fixed(&now, scope.terms.tariff.decimals()),
-                    amount: fixed(&(now - before), newer.decimals()),
-                };
-                let runs = changed(books.each_ref().map(|book| parts_of(scope, priced, book)));
-                let grown = runs.iter().filter(|run| run.exact > whole(0));
-                raised.extend(grown.map(|run| run.container.clone()));
-                self.lines.push((correction, runs));
-                self.uncertain += uncertain - was_uncertain;
+        let [old, new] = books.each_ref().map(|book| amounts(&scopes, book));
+        for (((scope, priced), (before, now)), line) in priced(&scopes).zip(old.iter().zip(&new)).zip(1..) {
+            if before.amount == now.amount {
+                continue;
             }
+            let decimals = scope.terms.tariff.decimals();
+            let correction = Correction {
+                statement: period.number,
+                line,
+                name: priced.rate.name.clone(),
+                before: fixed(&before.amount, decimals),
+                now: fixed(&now.amount, decimals),
+                amount: fixed(
+                    &(&now.amount - &before.amount),
+                    if rules == Rules::V1 {
+                        newer.decimals()
+                    } else {
+                        decimals
+                    },
+                ),
+            };
+            let runs = changed(books.each_ref().map(|book| parts_of(scope, priced, book)));
+            let grown = runs.iter().filter(|run| run.exact > whole(0));
+            raised.extend(grown.map(|run| run.container.clone()));
+            self.lines.push(CorrectedLine {
+                correction,
+                runs,
+                taxes: scope.terms.tariff.taxes.clone(),
+                decimals,
+            });
+            self.uncertain += now.uncertain() - before.uncertain();
         }
         if let Some(all) = &period.with_late_blocks {
             let runs = [&books[1], &all.book()].map(|book| parts(&scopes, book));

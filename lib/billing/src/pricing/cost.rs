@@ -2,9 +2,10 @@
 //! the credits and fees that the issuer adds by hand.
 
 use super::allocation::{allocate, largest};
-use super::book::{VersionScope, scopes};
+use super::book::{priced, scopes};
 use super::evidence::Recordings;
-use super::lines::{RunPart, exact_amount, parts_of, priced, rounded};
+use super::lines::amounts::amounts;
+use super::lines::run_parts::{RunPart, parts_of};
 use crate::money::{Exact, fixed, round};
 use crate::statement::{CostGroup, ServiceAmount};
 use billing_terms::{Rate, Rounding};
@@ -44,18 +45,14 @@ impl Recordings {
     /// start of each interval and the end of the last one, ascending, in nanoseconds since the Unix epoch.
     pub fn cost(&self, period: Interval, bounds: &[i64]) -> Cost {
         let (book, decimals) = (self.book(), self.decimals());
-        let amounts = |scopes: &[VersionScope<'_>], round: fn(&Exact, VersionScope<'_>) -> Exact| {
-            Vec::from_iter(
-                priced(scopes).map(|(scope, line)| round(&exact_amount(scope, line, &book), scope)),
-            )
-        };
         let steps = bounds.iter().zip(bounds.iter().skip(1)).map(|(from, to)| {
             let scopes = scopes(&self.versions, Interval::new(*from, *to));
-            let amounts = amounts(&scopes, |exact, _| round(exact, STEP_DECIMALS, Rounding::HalfUp));
-            allocate(&scopes, &book, amounts.into_iter(), STEP_DECIMALS)
+            let lines = amounts(&scopes, &book).into_iter();
+            let lines = lines.map(|line| round(&line.exact, STEP_DECIMALS, Rounding::HalfUp));
+            allocate(&scopes, &book, lines, STEP_DECIMALS)
         });
         let scopes = scopes(&self.versions, period);
-        let lines = amounts(&scopes, rounded);
+        let lines = Vec::from_iter(amounts(&scopes, &book).into_iter().map(|line| line.amount));
         Cost {
             total: fixed(&lines.iter().sum(), decimals),
             services: largest(allocate(&scopes, &book, lines.into_iter(), decimals), decimals),
@@ -75,7 +72,7 @@ impl Recordings {
             let quantity: Exact = runs.iter().map(|run| &run.exact).sum();
             (!runs.is_empty()).then(|| ContainerCost {
                 rate: line.rate.clone(),
-                amount: rounded(&(&quantity * &line.price), scope),
+                amount: scope.rounded(&(&quantity * &line.price)),
                 quantity,
                 runs,
             })

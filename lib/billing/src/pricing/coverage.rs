@@ -1,5 +1,4 @@
-//! Finds which of an issuer's tariffs bill a container, and when. Usage that no tariff covers is unpaid, and
-//! usage that two cover is paid twice.
+//! Finds which of an issuer's tariffs select a container, and when. Usage that two select is paid twice.
 
 use super::book::scopes;
 use crate::tariff::label_days::LabelDays;
@@ -7,8 +6,8 @@ use crate::tariff::record::{Record, TariffName, accepted_periods};
 use crate::tariff::terms::Terms;
 use billing_terms::Unit;
 use e2l_ledger::proof::Anchor;
-use e2l_usage::{Container, Interval, Life, Watch, merged};
-use std::collections::{BTreeMap, BTreeSet};
+use e2l_usage::{Container, Filter, Interval, Watch, merged};
+use std::collections::BTreeSet;
 
 /// The agreed versions of several tariffs, for finding usage that is billed twice or not at all.
 pub struct Coverage(Vec<CoveringTariff>);
@@ -25,7 +24,7 @@ impl Coverage {
     /// Collects the agreed versions of these tariffs. A tariff that this release cannot compute covers
     /// nothing.
     pub fn of(records: &[Record], anchor: &Anchor) -> Self {
-        Self::within(records, anchor, |_| vec![Interval::new(i64::MIN, i64::MAX)])
+        Self::within(records, anchor, |_| vec![Interval::ALWAYS])
     }
 
     /// Like [`of`](Self::of), but each tariff covers only the periods of its accepted statements.
@@ -46,7 +45,7 @@ impl Coverage {
         Self(tariffs.collect())
     }
 
-    /// Returns each tariff with the parts of `time` in which it bills a container, ascending.
+    /// Returns each tariff with the parts of `time` in which it selects a container, ascending.
     pub(crate) fn billing<'a>(
         &'a self,
         container: &'a Container,
@@ -65,44 +64,13 @@ impl Coverage {
                     let lines = scope.terms.lines.iter().filter(|line| {
                         line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
                     });
-                    let holds = |filter: &e2l_usage::Filter| filter.holds(container, watch);
-                    billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
+                    let matches = |filter: &Filter| filter.times(container, watch);
+                    billed
+                        .extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, matches)));
                 }
                 (name, merged(billed))
             },
         )
-    }
-
-    /// Splits a container's run time within a period by the set of tariffs that bill it. The values are
-    /// nanoseconds. Time that no tariff bills is listed under the empty set.
-    pub fn run_time(
-        &self,
-        (container, watch): (&Container, &Watch),
-        life: &Life,
-        period: Interval,
-    ) -> BTreeMap<BTreeSet<TariffName>, u64> {
-        let billing = Vec::from_iter(self.billing(container, watch, period));
-        let bounds = billing
-            .iter()
-            .flat_map(|(_, times)| times)
-            .flat_map(|time| [time.from, time.to]);
-        let bounds = BTreeSet::from_iter(bounds.chain([period.from, period.to]));
-        let mut run_time = BTreeMap::new();
-        for (from, to) in bounds.iter().zip(bounds.iter().skip(1)) {
-            let runs = life
-                .runs
-                .iter()
-                .filter_map(|run| run.time.common(Interval::new(*from, *to)));
-            if let length @ 1.. = runs.map(Interval::length).sum::<u64>() {
-                let tariffs = billing
-                    .iter()
-                    .filter(|(_, times)| times.iter().any(|time| time.contains(*from)));
-                *run_time
-                    .entry(tariffs.map(|(name, _)| (*name).clone()).collect())
-                    .or_default() += length;
-            }
-        }
-        run_time
     }
 
     /// Returns the tariffs that use one of the selectors of `terms` at some time after `terms` begins. Each

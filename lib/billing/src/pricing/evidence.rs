@@ -3,6 +3,7 @@
 use super::book::UsageBook;
 use super::corrections::{Corrections, RaisedPeriod};
 use super::witnesses::Witnesses;
+use crate::statement::Rules;
 use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::TariffName;
 use crate::tariff::terms::Terms;
@@ -13,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A tariff's versions, and the customer's containers as of one height.
 pub struct Recordings {
+    /// The rules by which they are priced.
+    pub(crate) rules: Rules,
     pub(crate) versions: Vec<Terms>,
     /// One result for each distinct selector of `versions`.
     pub(crate) gathered: Vec<Gathered>,
@@ -22,7 +25,11 @@ pub struct Recordings {
 impl Recordings {
     /// Derives the containers' runs.
     pub(crate) fn book(&self) -> UsageBook<'_> {
-        UsageBook::of(&self.versions, &self.gathered, &self.labels)
+        self.book_by(self.rules)
+    }
+
+    pub(crate) fn book_by(&self, rules: Rules) -> UsageBook<'_> {
+        UsageBook::of(rules, &self.versions, &self.gathered, &self.labels)
     }
 
     /// Returns the containers, once for each collector that has recorded them, however many selectors match.
@@ -32,8 +39,7 @@ impl Recordings {
         distinct.into_values().collect()
     }
 
-    /// Returns the number of decimals of amounts: the maximum over all versions, because a correction of an
-    /// older version may have more decimals than the current one.
+    /// Returns the most decimals that the amounts of any version have.
     pub(crate) fn decimals(&self) -> u8 {
         let each = self.versions.iter().map(|terms| terms.tariff.decimals());
         each.max().unwrap_or_default()
@@ -47,8 +53,7 @@ pub(crate) struct Parameters {
     pub time: Interval,
     /// The ledger height as of which the statement is computed.
     pub height: u64,
-    /// The version of the billing rules.
-    pub rules: u32,
+    pub rules: Rules,
     pub extras: Vec<Extra>,
 }
 
@@ -57,10 +62,13 @@ pub struct Evidence {
     pub(crate) network: Digest,
     pub(crate) tariff: TariffName,
     pub(crate) parameters: Parameters,
-    /// The last version that applied before the period's end. It has the currency and the taxes.
+    /// The last version that applied before the period's end. It has the currency, and the taxes of the extras.
     pub(crate) last_version: Tariff,
     /// The height of the previous statement, if there is one.
     pub(crate) previous_height: Option<u64>,
+    /// Whether the previous statement has left the runs behind that were unconfirmed at its end. Its issuer was
+    /// asked about them, unless it has the rules of version 1.
+    pub(crate) has_given_up_runs: bool,
     pub(crate) excluded: BTreeSet<Exclusion>,
     pub(crate) recordings: Recordings,
     pub(crate) corrections: Corrections,

@@ -14,8 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The result of checking a tariff against the recorded usage.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// The names of the lines that match no container.
-    pub unmatched_lines: BTreeSet<String>,
+    /// The selectors in `containers` that match no container.
+    pub unmatched_selectors: BTreeSet<String>,
+    /// The names of the lines that match no container, each with its `of`.
+    pub unmatched_lines: BTreeSet<(String, Option<String>)>,
     /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those
     /// containers.
     pub overlaps: BTreeMap<TariffName, BTreeMap<String, String>>,
@@ -31,7 +33,7 @@ impl Recordings {
     /// Checks a proposed tariff version against the containers so far. `others` are the tariffs that should
     /// not bill the same runs.
     pub fn findings(&self, others: &Coverage) -> Findings {
-        let always = Interval::new(i64::MIN, i64::MAX);
+        let always = Interval::ALWAYS;
         Findings::of(&scopes(&self.versions, always), &self.book(), always, others)
     }
 }
@@ -53,8 +55,20 @@ impl Pricing<'_> {
 
 impl Findings {
     fn of(scopes: &[VersionScope<'_>], book: &UsageBook<'_>, time: Interval, others: &Coverage) -> Self {
-        let mut findings = Self::default();
+        let (mut findings, mut matched) = (Self::default(), BTreeSet::new());
+        // When a proposed version is checked, the containers that it will bill may not exist yet. So a container
+        // that ran before the version begins also counts as a match.
+        let matches = |usage: &ContainerUsage<'_>, times: &[Interval]| {
+            time.to == i64::MAX && !times.is_empty() || running_within(usage, times, time).next().is_some()
+        };
         for &scope in scopes {
+            for filter in &scope.terms.containers {
+                let mut all = book.recorded_for(scope).iter();
+                match all.any(|usage| matches(usage, &book.selected_by(usage, scope, filter))) {
+                    true => matched.insert(filter.to_string()),
+                    false => findings.unmatched_selectors.insert(filter.to_string()),
+                };
+            }
             for line in scope
                 .terms
                 .lines
@@ -64,20 +78,20 @@ impl Findings {
                 let mut is_matched = false;
                 for usage in book.recorded_for(scope) {
                     let billed = book.billed(usage, scope, line);
-                    // When a proposed version is checked, the containers that it will bill may not exist yet.
-                    // So a container that ran before the version begins also counts as a match.
-                    is_matched |= !billed.is_empty() && time.to == i64::MAX;
+                    is_matched |= matches(usage, &billed);
                     let runs = Vec::from_iter(running_within(usage, &billed, time));
                     if !runs.is_empty() {
-                        is_matched = true;
                         findings.note(usage, scope, &runs, others);
                     }
                 }
                 findings
                     .unmatched_lines
-                    .extend((!is_matched).then(|| line.rate.name.clone()));
+                    .extend((!is_matched).then(|| (line.rate.name.clone(), line.rate.of.clone())));
             }
         }
+        findings
+            .unmatched_selectors
+            .retain(|selector| !matched.contains(selector));
         findings.shared_services.retain(|_, projects| projects.len() > 1);
         findings
     }

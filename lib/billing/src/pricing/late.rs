@@ -1,7 +1,7 @@
 //! Lists the run time that a statement leaves out, because it was recorded too late.
 
 use super::book::{UsageBook, scopes};
-use super::lines::RunPart;
+use super::lines::run_parts::RunPart;
 use crate::statement::LateRun;
 use crate::tariff::terms::Terms;
 use e2l_reader::rfc3339;

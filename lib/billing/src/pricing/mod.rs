@@ -6,6 +6,7 @@
 //! quantity and an amount, [`allocation`] divides the amounts among services, and [`statement`] adds them up.
 
 pub mod allocation;
+pub mod billed_runs;
 pub mod book;
 pub mod corrections;
 pub mod cost;
@@ -15,8 +16,10 @@ pub mod findings;
 pub mod last_reports;
 pub mod late;
 pub mod lines;
+pub mod parties;
 pub mod preview;
-pub mod reasons;
 pub mod statement;
 pub mod swarm_claims;
+pub mod taxes;
+pub mod unconfirmed;
 pub mod witnesses;

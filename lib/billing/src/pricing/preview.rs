@@ -2,7 +2,8 @@
 
 use super::book::scopes;
 use super::evidence::Recordings;
-use super::lines::{amount, parts, priced};
+use super::lines::amounts;
+use super::lines::run_parts::parts;
 use crate::money::{Exact, fixed};
 use e2l_usage::Interval;
 use std::collections::BTreeMap;
@@ -40,10 +41,7 @@ impl Preview {
                 scopes(&recordings.versions, Interval::new(0, until_nano)),
                 recordings.book(),
             );
-            let total: Exact = priced(&scopes)
-                .map(|(scope, line)| amount(scope, line, &book).0)
-                .sum();
-            preview.total[case] = fixed(&total, recordings.decimals());
+            preview.total[case] = fixed(&amounts::sum(&scopes, &book), recordings.decimals());
             for recording in recordings.containers() {
                 let container = preview.containers.entry(recording.id.clone()).or_default();
                 recording.name().clone_into(&mut container.name);

@@ -1,14 +1,16 @@
 //! Prices a statement: its lines, corrections, taxes and total.
 
 use super::allocation::{allocate, largest};
-use super::book::{UsageBook, VersionScope, scopes};
+use super::book::{UsageBook, VersionScope, priced, scopes};
 use super::evidence::Evidence;
 use super::last_reports::LastReports;
 use super::late;
-use super::lines::{LineTotal, RunPart, lines, parts};
-use crate::money::{Exact, exact, fixed, number, parse, round, whole};
-use crate::statement::{EventCounts, Statement, TaxAmount};
-use billing_terms::{Rounding, Tariff};
+use super::lines::amounts::LineAmount;
+use super::lines::run_parts::{RunPart, parts};
+use super::lines::{LineTotal, lines};
+use super::taxes::taxes;
+use crate::money::{Exact, exact, fixed, number, round, whole};
+use crate::statement::{EventCounts, Rules, Statement, TaxAmount};
 use e2l_reader::rfc3339;
 use e2l_usage::{Container, Gathered};
 use std::collections::BTreeSet;
@@ -23,10 +25,19 @@ pub struct Pricing<'a> {
 impl<'a> Pricing<'a> {
     /// Derives the runs, once for all questions about this evidence.
     pub fn of(evidence: &'a Evidence) -> Self {
+        Self::by(evidence, evidence.parameters.rules)
+    }
+
+    /// Returns the pricing of the same evidence by the newest rules; `None` if this one has them.
+    pub fn by_newest_rules(&self) -> Option<Self> {
+        (self.book.rules != Rules::NEWEST).then(|| Self::by(self.evidence, Rules::NEWEST))
+    }
+
+    fn by(evidence: &'a Evidence, rules: Rules) -> Self {
         Self {
             evidence,
             scopes: scopes(&evidence.recordings.versions, evidence.parameters.time),
-            book: evidence.recordings.book(),
+            book: evidence.recordings.book_by(rules),
         }
     }
 
@@ -49,19 +60,25 @@ impl<'a> Pricing<'a> {
             corrections: earlier,
             ..
         } = evidence;
-        let (versions, decimals) = (&recordings.versions, recordings.decimals());
+        let (versions, decimals) = (&recordings.versions, self.decimals());
         let sums = lines(scopes, book);
-        let sum = |of: fn(&LineTotal) -> &Exact| sums.iter().map(of).sum::<Exact>();
-        let corrections = Vec::from_iter(earlier.lines.iter().map(|(correction, _)| correction.clone()));
-        let others = corrections
-            .iter()
-            .map(|one| &one.amount)
-            .chain(parameters.extras.iter().map(|one| &one.amount));
-        let net = sum(|line| &line.amount) + others.filter_map(|amount| parse(amount)).sum::<Exact>();
-        let net = round(&net, decimals, last.rounding);
-        let (taxes, total) = taxes(last, &net, decimals);
+        let sum = |of: fn(&LineAmount) -> Exact| sums.iter().map(|line| of(&line.numbers)).sum::<Exact>();
+        let corrections = Vec::from_iter(earlier.lines.iter().map(|line| line.correction.clone()));
+        let amounts = sums.iter().map(|line| line.numbers.amount.clone());
+        let rows = Vec::from_iter(
+            amounts
+                .clone()
+                .chain(corrections.iter().map(|one| number(&one.amount))),
+        );
+        let extras = parameters.extras.iter().map(|one| number(&one.amount));
+        // Only under the rules of version 1 can an extra have more decimals than the statement.
+        let net = round(
+            &(rows.iter().sum::<Exact>() + extras.sum::<Exact>()),
+            decimals,
+            last.rounding,
+        );
+        let (taxes, total) = self.taxes(rows, &net);
         let late = late::runs(versions, book, parameters.time, evidence.previous_height);
-        let amounts = sums.iter().map(|line| line.amount.clone());
         let containers = recordings.containers();
         Statement {
             network: evidence.network,
@@ -70,22 +87,22 @@ impl<'a> Pricing<'a> {
             tariff: evidence.tariff.name.clone(),
             tariff_version: versions.last().map_or(0, |terms| terms.tariff.version),
             number: parameters.number,
-            invoice: versions.last().and_then(|terms| terms.tariff.invoice.clone()),
+            invoice: self.invoice(),
             since: rfc3339(parameters.time.from),
             until: rfc3339(parameters.time.to),
             time_zone: last.time_zone.clone().zip(last.time_zone_rule.clone()),
             height: parameters.height,
-            rules: parameters.rules,
+            rules: book.rules as u32,
             currency: last.currency.clone(),
             services: largest(allocate(scopes, book, amounts, decimals), decimals),
             corrections,
-            rounding: exact(&(sum(|line| &line.amount) - sum(|line| &line.exact))),
+            rounding: exact(&sum(|line| &line.amount - &line.exact)),
             extras: parameters.extras.clone(),
             net: fixed(&net, decimals),
             taxes,
             total: fixed(&total, decimals),
             uncertain: fixed(
-                &(sum(|line| &line.uncertain) + &earlier.uncertain).max(whole(0)),
+                &(sum(LineAmount::uncertain) + &earlier.uncertain).max(whole(0)),
                 decimals,
             ),
             late: earlier.late.iter().cloned().chain(late).collect(),
@@ -108,7 +125,7 @@ impl<'a> Pricing<'a> {
                 .corrections
                 .lines
                 .iter()
-                .map(|(_, changed)| changed.clone()),
+                .map(|line| line.runs.clone()),
         );
         runs
     }
@@ -119,42 +136,48 @@ impl<'a> Pricing<'a> {
     /// Only the statement's own charges count. If later blocks lower an earlier period, the statement of
     /// that period is too high, and not this one.
     pub fn revised_total(&self, statement: &Statement, later: &Statement) -> Option<String> {
-        let of_lines = |one: &Statement| one.lines.iter().map(|line| number(&line.amount)).sum::<Exact>();
-        let refuted = statement.corrections.iter().map(|charged| {
+        let upheld = statement.corrections.iter().map(|charged| {
             let mut same = later.corrections.iter();
             let now = same.find(|now| (now.statement, now.line) == (charged.statement, charged.line));
             let now = now.map_or(whole(0), |now| number(&now.amount).max(whole(0)));
-            (number(&charged.amount) - now).max(whole(0))
+            number(&charged.amount).min(now)
         });
-        let excess = of_lines(statement) - of_lines(later) + refuted.sum::<Exact>();
-        let decimals = self.evidence.recordings.decimals();
-        let (_, total) = taxes(
-            &self.evidence.last_version,
-            &(number(&statement.net) - excess),
-            decimals,
-        );
-        (total < number(&statement.total)).then(|| fixed(&total, decimals))
+        let rows = Vec::from_iter(later.lines.iter().map(|line| number(&line.amount)).chain(upheld));
+        let net = number(&statement.net) - number(&statement.proven_sum()) + rows.iter().sum::<Exact>();
+        let (_, total) = self.taxes(rows, &net);
+        (total < number(&statement.total)).then(|| fixed(&total, self.decimals()))
     }
-}
 
-/// Computes a tariff version's taxes. Each is a percentage of `net`, without the other taxes. Returns the
-/// taxes, and the total including them.
-fn taxes(tariff: &Tariff, net: &Exact, decimals: u8) -> (Vec<TaxAmount>, Exact) {
-    let mut total = net.clone();
-    let taxes = Vec::from_iter(tariff.taxes.iter().filter_map(|tax| {
-        let amount = round(
-            &(net * parse(&tax.percent)? / whole(100)),
-            decimals,
-            Rounding::HalfUp,
+    /// Returns the number of decimals in the statement's sums: the most that one of its rows has.
+    pub(super) fn decimals(&self) -> u8 {
+        if self.book.rules == Rules::V1 {
+            return self.evidence.recordings.decimals();
+        }
+        let of_lines = self.scopes.iter().map(|scope| scope.terms.tariff.decimals());
+        let of_corrections = self.evidence.corrections.lines.iter().map(|line| line.decimals);
+        of_lines
+            .chain(of_corrections)
+            .fold(self.evidence.last_version.decimals(), u8::max)
+    }
+
+    /// Returns the taxes and the total. `rows` are the amounts of the lines and then of the corrections. The rest
+    /// of `net` are the extras, which have the taxes of the last version.
+    fn taxes(&self, mut rows: Vec<Exact>, net: &Exact) -> (Vec<TaxAmount>, Exact) {
+        if self.book.rules == Rules::V1 {
+            rows.clear();
+        }
+        let rest = (
+            &*self.evidence.last_version.taxes,
+            net - rows.iter().sum::<Exact>(),
         );
-        total += &amount;
-        Some(TaxAmount {
-            name: tax.name.clone(),
-            percent: tax.percent.clone(),
-            amount: fixed(&amount, decimals),
-        })
-    }));
-    (taxes, total)
+        let of_lines = priced(&self.scopes).map(|(scope, _)| &*scope.terms.tariff.taxes);
+        let of_corrections = self.evidence.corrections.lines.iter().map(|line| &*line.taxes);
+        let (taxes, sum) = taxes(
+            of_lines.chain(of_corrections).zip(rows).chain([rest]),
+            self.decimals(),
+        );
+        (taxes, net + sum)
+    }
 }
 
 fn count_events<'a>(recordings: impl Iterator<Item = &'a Container>, lines: &[LineTotal]) -> EventCounts {

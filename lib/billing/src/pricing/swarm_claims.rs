@@ -3,7 +3,7 @@
 //! Tariffs select a service by a label, so any container could claim to belong to the service by setting that
 //! label.
 
-use super::lines::parts;
+use super::lines::run_parts::parts;
 use super::statement::Pricing;
 use e2l_usage::{Container, Gathered, Key};
 use std::collections::{BTreeMap, BTreeSet};

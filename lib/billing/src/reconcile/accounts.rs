@@ -3,7 +3,7 @@
 
 use super::row::BilledRow;
 use crate::money::{Exact, number, whole};
-use crate::pricing::lines::RunPart;
+use crate::pricing::lines::run_parts::RunPart;
 use crate::statement::{Line, Statement};
 use crate::tariff::units::{SECOND, UnitDefinition};
 use billing_terms::{Basis, Unit};

@@ -10,7 +10,7 @@ mod row;
 pub use row::{Bill, BilledRow, Precision};
 
 use crate::money::{Exact, exact, number, round, shortened, whole};
-use crate::pricing::lines::RunPart;
+use crate::pricing::lines::run_parts::RunPart;
 use crate::statement::Statement;
 use accounts::{Account, Charge};
 use billing_terms::Rounding;

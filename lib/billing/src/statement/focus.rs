@@ -104,7 +104,12 @@ pub fn rows(statement: &Statement, status: Status, is_issuer: bool) -> Vec<Value
         );
     }
     for tax in &statement.taxes {
-        other("Tax", &tax.name, &tax.amount, ("ChargeFrequency", "Usage-Based"));
+        // One tax can have several rates in a period.
+        let text = tax
+            .of
+            .as_ref()
+            .map_or_else(|| tax.name.clone(), |_| tax.to_string());
+        other("Tax", &text, &tax.amount, ("ChargeFrequency", "Usage-Based"));
     }
     rows
 }

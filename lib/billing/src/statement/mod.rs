@@ -3,6 +3,7 @@
 //! [`text`] formats a statement for people, and [`focus`] for cost management tools.
 
 pub mod focus;
+mod limit_notes;
 pub mod text;
 
 use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
@@ -15,7 +16,26 @@ use std::collections::BTreeSet;
 /// Version of the billing rules by which new statements are computed (docs/spec/billing.md). An issued
 /// statement is recomputed by the version that it names, so every released version stays. Raise it whenever
 /// the same ledger would yield a statement that differs in any byte.
-pub const RULES: u32 = 1;
+pub const RULES: u32 = Rules::NEWEST as u32;
+
+/// A version of the billing rules.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rules {
+    /// The rules of release 0.1.0, which only verify and correct its statements.
+    V1 = 1,
+    V2 = 2,
+}
+
+impl Rules {
+    pub const NEWEST: Self = Self::V2;
+
+    /// Returns the rules with this number; `None` if this release does not know them.
+    pub fn of(number: u32) -> Option<Self> {
+        [Self::V1, Self::V2]
+            .into_iter()
+            .find(|rules| *rules as u32 == number)
+    }
+}
 
 /// What a customer owes for one period. Numbers are exact, and written as text. The same ledger always yields
 /// the same bytes.
@@ -34,7 +54,7 @@ pub struct Statement {
     pub tariff_version: u32,
     /// The statement's number within its tariff, from 1.
     pub number: u32,
-    /// The legal details from the newest agreed tariff version; omitted if it has none.
+    /// The legal details, with the buyer of the billed period; omitted if the tariff has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoice: Option<Invoice>,
     /// Start of the billed period, in RFC 3339.
@@ -62,7 +82,7 @@ pub struct Statement {
     pub extras: Vec<Extra>,
     /// The sum of lines, corrections and extras.
     pub net: String,
-    /// The tariff's taxes on `net`.
+    /// The taxes of the versions that the lines and corrections belong to.
     pub taxes: Vec<TaxAmount>,
     /// The amount due with taxes, as a decimal in the currency of the tariff.
     pub total: String,
@@ -126,7 +146,7 @@ pub struct Line {
     pub tiers: Vec<TierPart>,
     /// Quantity times price, before rounding.
     pub exact: String,
-    /// The amount to pay: `exact`, rounded as the tariff says.
+    /// The amount to pay: `exact`, rounded together with the same line of earlier versions.
     pub amount: String,
     /// The lowest amount that is consistent with the recorded events.
     pub lowest: String,
@@ -140,6 +160,29 @@ pub struct Line {
     pub changed_limits: u64,
     /// The codes of the reasons why `lowest` and `highest` differ.
     pub reasons: Vec<String>,
+    /// The tariff's limit for a container without one; omitted if it names none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_limit: Option<String>,
+    /// The containers that are billed without having the limit that the line counts; omitted if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_limit: Option<NamedContainers>,
+    /// The containers whose time costs nothing, because their limit or their host's size is unknown; omitted
+    /// if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown_limit: Option<NamedContainers>,
+    /// The quantity that is not billed, because it exceeds what the hosts have; omitted if it is zero.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub above_hosts: Option<String>,
+}
+
+/// A number of containers, and some of their names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NamedContainers {
+    /// The number of containers.
+    pub count: u64,
+    /// The first 20 of their names, sorted.
+    pub names: Vec<String>,
 }
 
 /// The part of a line's quantity that has one price.
@@ -178,7 +221,7 @@ pub enum CostGroup {
     Others,
 }
 
-/// A tax on the net sum.
+/// A tax, on the amounts of all versions that have it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TaxAmount {
@@ -186,6 +229,9 @@ pub struct TaxAmount {
     pub name: String,
     /// The tax rate, in percent.
     pub percent: String,
+    /// The amount that is taxed; omitted if that is the statement's `net`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub of: Option<String>,
     /// The tax amount, rounded half up.
     pub amount: String,
 }

@@ -3,7 +3,7 @@
 //! These texts are part of the bytes of the newest version of a bill. Before a released version's texts change,
 //! that version gets a copy of them, as `file/v1` has.
 
-use super::{CostGroup, Line, Statement};
+use super::{CostGroup, Line, Statement, TaxAmount, limit_notes};
 use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
 use crate::tariff::units::unit_name;
 use billing_terms::{Calendar, TariffAction};
@@ -13,7 +13,7 @@ use serde::Serialize;
 use std::fmt;
 
 /// Maximum decimals of a displayed quantity.
-const DECIMALS: u8 = 6;
+pub(super) const DECIMALS: u8 = 6;
 /// Maximum number of late runs, and of contradictions, that the notes list. The statement's JSON has all.
 const MAX_LISTED: usize = 5;
 
@@ -62,6 +62,14 @@ impl fmt::Display for CostGroup {
             Self::Fees => "Monthly fees",
             Self::Others => "All others",
         })
+    }
+}
+
+/// The tax's name and rate, such as `VAT (19%)` or `VAT (19% of 720.00)`.
+impl fmt::Display for TaxAmount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let of = self.of.iter().map(|amount| format!(" of {amount}"));
+        write!(f, "{} ({}%{})", self.name, self.percent, String::from_iter(of))
     }
 }
 
@@ -155,13 +163,7 @@ impl Statement {
         let subtotal = (!self.taxes.is_empty()).then(|| Row::sum(None, "Subtotal".to_owned(), &self.net));
         let numbers = (1..).skip(self.lines.len() + self.corrections.len() + self.extras.len());
         let taxes = self.taxes.iter().zip(numbers);
-        let taxes = taxes.map(|(tax, number)| {
-            Row::sum(
-                Some(number),
-                format!("{} ({}%)", tax.name, tax.percent),
-                &tax.amount,
-            )
-        });
+        let taxes = taxes.map(|(tax, number)| Row::sum(Some(number), tax.to_string(), &tax.amount));
         let total = Row::sum(None, format!("Total, {}", self.currency), &self.total);
         subtotal.into_iter().chain(taxes).chain([total]).collect()
     }
@@ -237,11 +239,13 @@ impl Statement {
                 line.changed_limits
             ));
         }
+        warnings.extend(limit_notes::warnings(&self.lines));
         warnings
     }
 
     fn remarks(&self) -> Vec<String> {
-        let mut remarks = self.ranges_in_words();
+        let mut remarks = limit_notes::remarks(&self.lines);
+        remarks.extend(self.ranges_in_words());
         if self
             .lines
             .iter()
@@ -298,27 +302,20 @@ impl Statement {
 
     /// Explains the lines whose quantity is a range. Lines with the same reasons share a sentence.
     fn ranges_in_words(&self) -> Vec<String> {
-        let mut groups: Vec<Vec<&Line>> = Vec::new();
         let kind = |line: &Line| (line.reasons.clone(), line.amount == line.lowest);
-        for line in self.lines.iter().filter(|line| line.lowest != line.highest) {
-            match groups.iter_mut().find(|group| kind(group[0]) == kind(line)) {
-                Some(group) => group.push(line),
-                None => groups.push(vec![line]),
-            }
-        }
+        let groups = grouped(self.lines.iter().filter(|line| line.lowest != line.highest), kind);
         let sentence = |lines: Vec<&Line>| {
             let (codes, is_lowest) = kind(lines[0]);
             let reasons = codes
                 .into_iter()
                 .map(|code| Uncertainty::of_code(&code).map_or(code, |why| why.to_string()));
-            let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string())).join(", ");
             let spread: Exact = lines
                 .iter()
                 .map(|line| number(&line.highest) - number(&line.lowest))
                 .sum();
             format!(
-                "{} {numbers}: usage is not known exactly, because {}. Up to {} {} of possible usage {}.",
-                if lines.len() == 1 { "Line" } else { "Lines" },
+                "{}: usage is not known exactly, because {}. Up to {} {} of possible usage {}.",
+                numbers_of(&lines),
                 Vec::from_iter(reasons).join(", and "),
                 fixed(&spread, self.decimals()),
                 self.currency,
@@ -359,6 +356,28 @@ impl Statement {
     fn decimals(&self) -> u8 {
         decimals_of(&self.total)
     }
+}
+
+/// Groups the lines that have the same `kind`. No group is empty.
+pub(super) fn grouped<'a, K: PartialEq>(
+    lines: impl Iterator<Item = &'a Line>,
+    kind: impl Fn(&'a Line) -> K,
+) -> Vec<Vec<&'a Line>> {
+    let mut groups: Vec<Vec<&Line>> = Vec::new();
+    for line in lines {
+        match groups.iter_mut().find(|group| kind(group[0]) == kind(line)) {
+            Some(group) => group.push(line),
+            None => groups.push(vec![line]),
+        }
+    }
+    groups
+}
+
+/// Names lines by their numbers: `Line 1` or `Lines 1, 3`.
+pub(super) fn numbers_of(lines: &[&Line]) -> String {
+    let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string()));
+    let noun = if lines.len() == 1 { "Line" } else { "Lines" };
+    format!("{noun} {}", numbers.join(", "))
 }
 
 fn decimals_of(amount: &str) -> u8 {

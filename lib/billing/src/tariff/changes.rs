@@ -25,8 +25,9 @@ impl fmt::Display for Change {
             (Some(before), None) => write!(f, "{field} is DROPPED; it was {before}"),
             (None, after) => write!(f, "{field} is new: {}", after.as_deref().unwrap_or_default()),
         }?;
-        // A statement has the invoice details of the newest agreed version.
-        match field.starts_with("invoice") {
+        // A statement has the invoice details of the newest agreed version, but the parties of its period.
+        let is_of_period = field.starts_with("invoice: buyer") || field == "invoice: seller: name";
+        match field.starts_with("invoice") && !is_of_period {
             true => f.write_str(" (AT ONCE, from the next statement on)"),
             false => Ok(()),
         }

@@ -29,48 +29,44 @@ impl LabelDays {
         Self(days)
     }
 
-    /// Returns the parts of `time` in which a line bills a container, ascending. `holds` says whether a
-    /// selector matches that container.
+    /// Returns the parts of `time` in which a line bills a container, ascending. `matches` returns the
+    /// ascending times in which a selector matches that container.
     pub fn billed(
         &self,
         terms: &Terms,
         line: &PricedLine,
         time: Interval,
-        holds: impl Fn(&Filter) -> bool,
+        matches: impl Fn(&Filter) -> Vec<Interval>,
     ) -> Vec<Interval> {
-        if line.of.as_ref().is_some_and(|filter| !holds(filter)) {
-            return Vec::new();
+        let narrowed = match &line.of {
+            None => vec![time],
+            // A line's selector only narrows down the tariff's containers, so it needs no index. It can
+            // therefore use a label that collectors always record, even on days when the actors had not agreed
+            // on that label.
+            Some(of) if matches!(&of.key, Key::Label(key) if is_always_recorded(key)) => {
+                time.common_with(&matches(of)).collect()
+            }
+            Some(of) => self.within(of, time, &matches(of)),
+        };
+        let mut selected = Vec::new();
+        for time in narrowed {
+            for filter in &terms.containers {
+                selected.extend(self.within(filter, time, &matches(filter)));
+            }
         }
-        let matching = terms.containers.iter().filter(|filter| holds(filter));
-        let selected = merged(matching.flat_map(|filter| self.within(filter, time)).collect());
-        // A line's selector only narrows down the tariff's containers, so it needs no index. It can therefore
-        // use a label that collectors always record, even on days when the actors had not agreed on that
-        // label.
-        let narrowing = line
-            .of
-            .as_ref()
-            .filter(|of| !matches!(&of.key, Key::Label(key) if is_always_recorded(key)));
-        match narrowing {
-            Some(of) => selected
-                .into_iter()
-                .flat_map(|part| self.within(of, part))
-                .collect(),
-            None => selected,
-        }
+        merged(selected)
     }
 
-    /// Returns the parts of `time` in which a selector can match: the agreed days for a label, and otherwise
-    /// all of `time`.
-    fn within(&self, filter: &Filter, time: Interval) -> Vec<Interval> {
+    /// Returns the parts of `time` in which a selector selects a container that it matches at `times`. A label
+    /// selects only on the agreed days.
+    pub fn within(&self, filter: &Filter, time: Interval, times: &[Interval]) -> Vec<Interval> {
+        let times = time.common_with(times);
         match &filter.key {
-            Key::Label(key) => self
-                .0
-                .get(key)
-                .into_iter()
-                .flatten()
-                .filter_map(|days| days.common(time))
-                .collect(),
-            _ => vec![time],
+            Key::Label(key) => {
+                let days = self.0.get(key).map_or(&[][..], Vec::as_slice);
+                times.flat_map(|time| time.common_with(days)).collect()
+            }
+            _ => times.collect(),
         }
     }
 }

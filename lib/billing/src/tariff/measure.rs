@@ -2,7 +2,9 @@
 
 use super::units::{Counted, UnitDefinition};
 use crate::money::{Exact, whole};
-use e2l_usage::{End, Integrator, Interval, Life, Range, Run, Share, Used, Watch, merged};
+use billing_terms::Bills;
+use e2l_usage::{End, Integrator, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
+use num_bigint::BigInt;
 use std::ops::AddAssign;
 
 /// The rule by which a tariff line measures a container's runs.
@@ -14,6 +16,8 @@ pub struct Measure {
     pub paused: Exact,
     /// The minimum billed duration of a run, in nanoseconds.
     pub minimum: i64,
+    /// The meter's amount for a container without a limit; `None` for the whole host's.
+    pub default_limit: Option<u64>,
 }
 
 /// A quantity split into running and paused time, in the unit's integer subunits (see
@@ -60,6 +64,14 @@ impl Quantity {
         (of(self.least), of(self.most))
     }
 
+    /// Returns whether the lowest and the highest quantity differ.
+    pub fn is_uncertain(&self, measure: &Measure) -> bool {
+        self.least != self.most && {
+            let (least, most) = self.in_units(measure);
+            least != most
+        }
+    }
+
     fn one() -> Self {
         let one = Subunits {
             running: 1,
@@ -72,59 +84,133 @@ impl Quantity {
     }
 }
 
+/// A billable part of a container's life, in one [`State`].
+#[derive(Debug, Clone, Copy)]
+pub struct Span {
+    /// The index of its run; `None` for time outside all runs in which the container may also have run.
+    pub run: Option<usize>,
+    pub time: Interval,
+    state: State,
+}
+
+impl Span {
+    /// Returns whether a tariff that bills this end of a range bills the span.
+    pub fn is_billed(&self, bills: Bills) -> bool {
+        bills == Bills::Highest || matches!(self.state, State::Running | State::Paused)
+    }
+}
+
+/// The time that a line bills of one container.
+pub struct Window<F> {
+    /// The start of the tariff. Runs that ended before it count as zero.
+    pub since: i64,
+    pub period: Interval,
+    /// Returns the earliest billable time of an interval. Its arguments are the run's index (`None` for time
+    /// outside any run) and the interval's start.
+    pub earliest: F,
+}
+
 impl Measure {
-    /// Measures each run within `period`. A final item without a run covers the time outside all runs in
-    /// which the container may also have run. Runs that ended before `since`, the start of the tariff, count
-    /// as zero.
-    ///
-    /// The callback `earliest` returns the earliest billable time of an interval. Its arguments are the run's
-    /// index (`None` for time outside any run) and the interval's start.
-    pub fn of_runs<'a>(
-        &'a self,
-        life: &'a Life,
-        watch: &'a Watch,
-        (since, period): (i64, Interval),
-        earliest: impl Fn(Option<usize>, i64) -> i64 + 'a,
-    ) -> impl Iterator<Item = (Option<&'a Run>, Quantity)> {
+    /// Measures each run within `window`. A final item covers the time outside all runs in which the container
+    /// may also have run.
+    pub fn of_runs(
+        &self,
+        life: &Life,
+        watch: &Watch,
+        window: &Window<impl Fn(Option<usize>, i64) -> i64>,
+    ) -> Vec<Quantity> {
+        let mut quantities = vec![Quantity::default(); life.runs.len() + 1];
+        if self.counts_runs() {
+            let counted = match self.unit.counts {
+                Counted::Containers => 1,
+                _ => usize::MAX,
+            };
+            for (number, (run, quantity)) in life.runs.iter().zip(&mut quantities).enumerate().take(counted) {
+                let began = run.time.from;
+                if window.period.contains(began) && (window.earliest)(Some(number), began) <= began {
+                    *quantity = Quantity::one();
+                }
+            }
+            return quantities;
+        }
+        let integrator = self.integrator(life, watch);
+        for span in self.spans(life, window) {
+            quantities[span.run.unwrap_or(life.runs.len())] += self.of_span(&integrator, span);
+        }
+        quantities
+    }
+
+    /// Splits the billable time within `window` by run and state.
+    pub fn spans(&self, life: &Life, window: &Window<impl Fn(Option<usize>, i64) -> i64>) -> Vec<Span> {
+        let billable = |run: Option<usize>, time: Interval| {
+            time.common(window.period)?
+                .common(Interval::new((window.earliest)(run, time.from), i64::MAX))
+        };
         let unknown = merged(life.unknown.iter().map(|unknown| unknown.time).collect());
-        let integrator = Integrator::of(life, watch);
+        let (mut spans, mut before) = (Vec::new(), i64::MIN);
+        let mut add = |run, time, state| spans.push(Span { run, time, state });
+        for (number, run) in life.runs.iter().enumerate() {
+            // A container engine may report a start some milliseconds before the previous run's end.
+            let time = Interval::new(run.time.from.max(before), self.time(run).to);
+            before = before.max(run.time.to);
+            let is_too_old = run.time.to <= window.since && run.end != End::Open;
+            let Some(time) = billable(Some(number), time).filter(|_| !is_too_old) else {
+                continue;
+            };
+            // The minimum duration is billed in any case, so uncertainty only matters after it.
+            let after_minimum =
+                Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
+            let doubtful = Vec::from_iter(after_minimum.common_with(&unknown));
+            for known in time.without(&doubtful) {
+                cut(known, &run.pauses).for_each(|(time, state)| add(Some(number), time, state));
+            }
+            doubtful
+                .into_iter()
+                .for_each(|time| add(Some(number), time, State::MaybeEnded));
+        }
         let times = merged(life.runs.iter().map(|run| self.time(run)).collect());
         let besides = unknown.iter().flat_map(|time| time.without(&times));
-        let mut hidden = Quantity::default();
-        if !self.counts_runs() {
-            let in_time = |time: Interval| {
-                time.common(period)?
-                    .common(Interval::new(earliest(None, time.from), i64::MAX))
+        for time in besides.filter_map(|time| billable(None, time)) {
+            add(None, time, State::MaybeStarted);
+        }
+        spans
+    }
+
+    /// Cuts `spans` wherever the container's amount of the meter changes, and returns each part with its lowest
+    /// and highest amount. The host's size must be constant throughout.
+    ///
+    /// Paused time is multiplied by [`paused`](Self::paused), and all amounts by that fraction's denominator, so
+    /// that they are integers.
+    pub fn amounts(&self, life: &Life, watch: &Watch, spans: Vec<Span>) -> Vec<(Span, [BigInt; 2])> {
+        let (integrator, mut parts) = (self.integrator(life, watch), Vec::new());
+        for span in spans {
+            // Pauses are uncertain within a gap.
+            let gaps = match self.paused.numer() == self.paused.denom() {
+                true => &[],
+                false => watch.gaps_within(span.time),
             };
-            for time in besides.filter_map(in_time) {
-                hidden.most.running += self.amount(&integrator.read(time).all).most;
+            let edges = gaps.iter().flat_map(|gap| [gap.from, gap.to]);
+            for time in span
+                .time
+                .cut_at(integrator.changes_within(span.time).chain(edges))
+            {
+                let part = Span { time, ..span };
+                let Quantity { least, most } = self.of_span(&integrator, part);
+                let amount = |sum: Subunits| {
+                    (self.paused.denom() * sum.running + self.paused.numer() * sum.paused) / time.length()
+                };
+                parts.push((part, [least, most].map(amount)));
             }
         }
-        let mut before = i64::MIN;
-        let runs = life.runs.iter().enumerate().map(move |(number, run)| {
-            // A container engine may report a start some milliseconds before the previous run's end.
-            let from = run.time.from.max(before);
-            before = before.max(run.time.to);
-            let period = Interval::new(
-                earliest(Some(number), from).clamp(period.from, period.to),
-                period.to,
-            );
-            let quantity = match self.unit.counts {
-                Counted::Starts if period.contains(run.time.from) => Quantity::one(),
-                Counted::Containers if number == 0 && period.contains(run.time.from) => Quantity::one(),
-                Counted::Starts | Counted::Containers => Quantity::default(),
-                _ if run.time.to <= since && run.end != End::Open => Quantity::default(),
-                _ => {
-                    let time = self.time(run);
-                    Interval::new(from, time.to)
-                        .common(period)
-                        .map(|time| self.of_time(&integrator, (run, time), &unknown))
-                        .unwrap_or_default()
-                }
-            };
-            (Some(run), quantity)
-        });
-        runs.chain(std::iter::once((None, hidden)))
+        parts
+    }
+
+    /// Returns the meter that the unit counts, if any.
+    pub fn meter(&self) -> Option<Meter> {
+        match self.unit.counts {
+            Counted::Metered(meter) => Some(meter),
+            _ => None,
+        }
     }
 
     /// Returns whether the unit counts runs or containers, rather than time.
@@ -135,10 +221,19 @@ impl Measure {
     /// Returns the limit or request that the unit counts. `Some(0)` means that the container has no such
     /// limit or request. `None` means that the unit counts no meter.
     pub fn limit(&self, share: &Share) -> Option<u64> {
-        match self.unit.counts {
-            Counted::Metered(meter) => Some(share.amount(meter).unwrap_or(0)),
-            _ => None,
+        self.meter().map(|meter| share.amount(meter).unwrap_or(0))
+    }
+
+    /// Returns the integrator of a life, in which the default limit takes the place of missing ones.
+    fn integrator<'a>(&self, life: &Life, watch: &'a Watch) -> Integrator<'a> {
+        let Some((meter, limit)) = self.meter().zip(self.default_limit) else {
+            return Integrator::of(life, watch);
+        };
+        let mut life = life.clone();
+        for share in life.resources.iter_mut().flat_map(|(_, share)| share) {
+            *share = share.or(meter, limit);
         }
+        Integrator::of(&life, watch)
     }
 
     /// Returns the interval for which a run is billed, extended to the minimum duration.
@@ -152,35 +247,18 @@ impl Measure {
         (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
     }
 
-    /// Measures the part `time` of a run. `unknown` are the ascending intervals in which it is uncertain
-    /// whether the container ran.
-    fn of_time(
-        &self,
-        integrator: &Integrator<'_>,
-        (run, time): (&Run, Interval),
-        unknown: &[Interval],
-    ) -> Quantity {
-        // The minimum duration is billed in any case, so uncertainty only matters after it.
-        let after_minimum = Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
-        let unknown: Vec<Interval> = after_minimum.common_with(unknown).collect();
-        let mut quantity = Quantity::default();
-        for (piece, state) in time
-            .without(&unknown)
-            .into_iter()
-            .flat_map(|known| cut(known, &run.pauses))
-        {
-            let mut reading = integrator.read(piece);
-            reading.all -= &reading.maybe_paused;
-            quantity += self.weigh(self.amount(&reading.all), state);
-            quantity += self.weigh(self.amount(&reading.maybe_paused), State::MaybePaused);
+    fn of_span(&self, integrator: &Integrator<'_>, span: Span) -> Quantity {
+        let mut reading = integrator.read(span.time);
+        match span.state {
+            State::MaybeStarted => self.weigh(self.amount(&reading.all.uncertain()), Some(false)),
+            State::MaybeEnded => self.weigh(self.amount(&reading.all.uncertain()), None),
+            State::Running | State::Paused => {
+                reading.all -= &reading.maybe_paused;
+                let mut quantity = self.weigh(self.amount(&reading.all), Some(span.state == State::Paused));
+                quantity += self.weigh(self.amount(&reading.maybe_paused), None);
+                quantity
+            }
         }
-        for piece in unknown {
-            quantity += self.weigh(
-                self.amount(&integrator.read(piece).all.uncertain()),
-                State::MaybePaused,
-            );
-        }
-        quantity
     }
 
     fn amount(&self, used: &Used) -> Range {
@@ -191,7 +269,8 @@ impl Measure {
         }
     }
 
-    fn weigh(&self, used: Range, state: State) -> Quantity {
+    /// Counts an amount as running or paused time. `is_paused` is `None` if that is unknown.
+    fn weigh(&self, used: Range, is_paused: Option<bool>) -> Quantity {
         let running = |amount: u128| Subunits {
             running: amount,
             paused: 0,
@@ -200,12 +279,11 @@ impl Measure {
             running: 0,
             paused: amount,
         };
-        let is_cheaper = self.paused < whole(1);
-        let (least, most) = match state {
-            State::Running => (running(used.least), running(used.most)),
-            State::Paused => (paused(used.least), paused(used.most)),
-            State::MaybePaused if is_cheaper => (paused(used.least), running(used.most)),
-            State::MaybePaused => (running(used.least), paused(used.most)),
+        let (least, most) = match is_paused {
+            Some(false) => (running(used.least), running(used.most)),
+            Some(true) => (paused(used.least), paused(used.most)),
+            None if self.paused.numer() < self.paused.denom() => (paused(used.least), running(used.most)),
+            None => (running(used.least), paused(used.most)),
         };
         Quantity { least, most }
     }
@@ -215,8 +293,10 @@ impl Measure {
 enum State {
     Running,
     Paused,
-    /// Either running or paused: it is not known which.
-    MaybePaused,
+    /// Within a run that may have been over.
+    MaybeEnded,
+    /// Outside all recorded runs, where the container may have run.
+    MaybeStarted,
 }
 
 /// Splits an interval into its paused and its running pieces.
@@ -261,9 +341,15 @@ mod tests {
             unit: UnitDefinition::of(Unit::Second, Basis::Limits),
             paused: whole(0),
             minimum: 2 * MANY,
+            default_limit: None,
         };
         let (mut all, watch) = (Quantity::default(), Watch::default());
-        for (_, quantity) in measure.of_runs(&life, &watch, (0, Interval::new(0, i64::MAX)), |_, _| 0) {
+        let window = Window {
+            since: 0,
+            period: Interval::new(0, i64::MAX),
+            earliest: |_, _| 0,
+        };
+        for quantity in measure.of_runs(&life, &watch, &window) {
             all += quantity;
         }
         let many = u128::from(MANY.unsigned_abs());

@@ -259,6 +259,15 @@ impl Record {
         Some((before.version, changes(before, newest)))
     }
 
+    /// Returns the version that awaits the customer's answer, if its taxes differ from the agreed ones.
+    pub fn unagreed_taxes(&self) -> Option<&Tariff> {
+        let mut versions = self.proposed().zip(&self.exchange.versions).collect::<Vec<_>>();
+        let (newest, state) = versions.pop()?;
+        let (agreed, _) = versions.iter().rfind(|(_, state)| state.is_agreed)?;
+        let is_open = !state.is_agreed && !state.is_declined && !state.is_retracted;
+        (is_open && newest.taxes != agreed.taxes).then_some(newest)
+    }
+
     fn proposed(&self) -> impl DoubleEndedIterator<Item = &Tariff> {
         self.said.iter().filter_map(|message| match &message.deed {
             TariffAction::Propose(tariff) => Some(tariff.as_ref()),

@@ -3,7 +3,7 @@
 use super::measure::Measure;
 use super::units::UnitDefinition;
 use crate::money::{Exact, parse, whole};
-use billing_terms::{Calendar, Rate, Tariff};
+use billing_terms::{Calendar, Rate, Tariff, WHOLE_HOST};
 use e2l_usage::{DAY, Filter, Interval, Key};
 
 /// Nanoseconds per second.
@@ -29,6 +29,8 @@ pub struct Terms {
 /// A tariff line with its prices and its selector parsed.
 #[derive(Debug, Clone)]
 pub(crate) struct PricedLine {
+    /// The line's index in its version.
+    pub place: usize,
     pub rate: Rate,
     pub of: Option<Filter>,
     pub price: Exact,
@@ -62,10 +64,9 @@ impl Terms {
                 _ => Ok(filter),
             }
         });
-        let lines = tariff
-            .lines
-            .iter()
-            .map(|rate| priced(rate).map_err(|error| format!("line `{}`: {error}", rate.name)));
+        let lines = tariff.lines.iter().enumerate().map(|(place, rate)| {
+            priced(place, rate).map_err(|error| format!("line `{}`: {error}", rate.name))
+        });
         Ok(Self {
             from,
             until: i64::MAX,
@@ -76,9 +77,39 @@ impl Terms {
         })
     }
 
+    /// Formats a time in the version's time zone, with the zone's name.
+    pub fn time_in_words(&self, nano: i64) -> String {
+        let zone = self.tariff.time_zone.as_deref().unwrap_or("UTC");
+        format!("{} {zone}", self.calendar.show(nano))
+    }
+
     /// Returns the tariff's `late_days` in nanoseconds.
     pub(crate) fn late(&self) -> i64 {
         i64::from(self.tariff.late_days).saturating_mul(DAY)
+    }
+
+    /// Returns for each line the line of an `earlier` version that it continues, if any.
+    ///
+    /// Both count the same thing, in whatever unit. Lines with the same name and `of` are paired first, then
+    /// those with the same name, and then those with the same `of`, each in their order.
+    pub(crate) fn continued<'a>(&self, earlier: &'a Self) -> Vec<Option<&'a PricedLine>> {
+        let (mut left, mut found) = (Vec::from_iter(&earlier.lines), vec![None; self.lines.len()]);
+        for (by_name, by_selector) in [(true, true), (true, false), (false, true)] {
+            for (line, found) in self
+                .lines
+                .iter()
+                .zip(&mut found)
+                .filter(|(_, found)| found.is_none())
+            {
+                let place = left.iter().position(|other| {
+                    other.measure.unit.counts == line.measure.unit.counts
+                        && (!by_name || other.rate.name == line.rate.name)
+                        && (!by_selector || other.of == line.of)
+                });
+                *found = place.map(|place| left.remove(place));
+            }
+        }
+        found
     }
 
     /// Returns the calendar months that overlap `time`, each with the overlapping part.
@@ -109,7 +140,7 @@ impl Terms {
     }
 }
 
-fn priced(rate: &Rate) -> Result<PricedLine, String> {
+fn priced(place: usize, rate: &Rate) -> Result<PricedLine, String> {
     let number = |text: &str| parse(text).ok_or_else(|| format!("`{text}` is not a decimal number"));
     let price = number(&rate.price)?;
     let mut tiers = match &rate.free {
@@ -122,12 +153,20 @@ fn priced(rate: &Rate) -> Result<PricedLine, String> {
     if !tiers.is_sorted_by(|one, next| one.0 < next.0) {
         return Err("`free` and the tiers' `above` must be above 0, and ascend".to_owned());
     }
+    let unit = UnitDefinition::of(rate.per, rate.basis);
+    let amount = |text: &str| {
+        let amount = (number(text)? * whole(unit.amount)).to_integer();
+        u64::try_from(amount).map_err(|_| "`default_limit` is larger than any host".to_owned())
+    };
+    let default_limit = rate.default_limit.as_deref().filter(|limit| *limit != WHOLE_HOST);
     Ok(PricedLine {
+        place,
         of: rate.of.as_deref().map(Filter::parse).transpose()?,
         price,
         tiers,
         measure: Measure {
-            unit: UnitDefinition::of(rate.per, rate.basis),
+            unit,
+            default_limit: default_limit.map(amount).transpose()?,
             paused: number(&rate.paused)?,
             minimum: i64::from(rate.minimum_seconds) * SECOND,
         },

@@ -31,7 +31,7 @@ pub struct UnitDefinition {
     name: &'static str,
     pub counts: Counted,
     /// The meter's amount in one unit; 1 for a unit without a meter.
-    amount: u64,
+    pub amount: u64,
     /// The run time in one unit, in nanoseconds; 1 for a unit that counts no run time.
     pub time: u64,
 }
@@ -64,6 +64,11 @@ impl UnitDefinition {
             amount,
             time,
         }
+    }
+
+    /// Returns the name of the meter's amount in one unit, such as `CPU` or `GiB`.
+    pub fn amount_name(self) -> &'static str {
+        self.name.split_once('-').map_or(self.name, |(amount, _)| amount)
     }
 
     /// Returns the number of integer subunits in one unit. A meter's subunit is an amount of 1 for one

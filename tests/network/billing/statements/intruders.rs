@@ -29,7 +29,7 @@ fn no_container_is_billed_for_more_than_its_host_has() {
     office.does("provider", &["statement", "issue"]);
     let runs = office.does("user", &["statement", "show", "provider/shop/1", "--line", "1"]);
     assert!(
-        runs.contains("^2200") && runs.contains("exceeds its host's size"),
+        runs.contains("^2200") && runs.contains("exceeds the host's size"),
         "{runs}"
     );
 }

@@ -1,15 +1,13 @@
 //! What price lists say: allowances, fees, time zones, currencies and taxes.
 
-use super::{DAY, Office, PROJECT};
+use super::{DAY, Office, PROJECT, ago, on_the_second};
 use e2l_tests::Scenario;
 use serde_json::Value;
 
 /// One container has run from October to December 2026.
 pub fn november() -> Office {
-    let scenario = Scenario::start();
-    let ago = |day: &str| {
-        (scenario.now - e2l_usage::time_of(e2l_event::Day::parse(day).unwrap()).from) / 1_000_000_000
-    };
+    let scenario = on_the_second();
+    let ago = |day| ago(&scenario, day);
     Office::set(
         &[scenario.life("db", ago("2026-10-20"), ago("2026-12-10"), &[PROJECT])],
         scenario,

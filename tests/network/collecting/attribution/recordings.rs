@@ -1,7 +1,9 @@
 //! Recordings of `docker events` and `podman events`, replayed.
 
-use super::{agree, draft, usage, wait_for};
+use super::{agree, draft, usage, wait_for, words};
 use e2l_tests::{CollectorProcess, Network, said};
+use serde_json::json;
+use std::io::Write;
 
 /// Replays a recording that ends with so many events of an action.
 fn replayed(recording: &[u8], (action, count): (&str, usize)) -> Network {
@@ -41,17 +43,75 @@ fn a_quiet_container_is_in_every_month() {
         "--since",
         "2026-11-20",
         "--until",
-        "2026-11-22",
+        "2026-11-23",
         "--out",
     ];
     let exported = said(&network.e2l("user", &[&export[..], &[out.to_str().unwrap()]].concat()));
     assert!(exported.contains("3 rows"), "{exported}");
+    let all = network.root().join("all");
+    let exported = words(&said(
+        &network.e2l("user", &["export", "usage", "--out", all.to_str().unwrap()]),
+    ));
+    assert!(
+        exported.contains("82 files (2026-09-20 to 2026-12-10)"),
+        "{exported}"
+    );
     let by_prefix = usage(
         &network,
         "--month 2026-11 --of container=ada1 --by container",
         "run_seconds",
     );
     assert_eq!(by_prefix["db"], (720 * 3600).to_string());
+}
+
+/// `db` starts on 1 November and never ends. The recording's last event is another container's, on the 21st.
+#[test]
+fn an_open_run_counts_up_to_the_last_event_of_its_recording() {
+    let line = |name: &str, action: &str, day: i64| {
+        let attributes = json!({ "com.docker.compose.project": "shop", "image": "app", "name": name });
+        let actor = json!({ "ID": e2l_event::made_up_id(name), "Attributes": attributes });
+        format!(
+            "{}\n",
+            json!({ "Type": "container", "Action": action, "Actor": actor, "time": 1_793_491_200 + (day - 1) * 86_400 })
+        )
+    };
+    let network = replayed(
+        (line("db", "start", 1) + &line("job", "create", 21)).as_bytes(),
+        ("running", 1),
+    );
+    let replay_again = || {
+        let source = format!("replay:{}", network.root().join("recording").display());
+        let mut collector = network.collector(1, &["--source", &source, "--exit-when-done"]);
+        assert!(collector.wait().unwrap().success());
+    };
+    replay_again();
+    assert_eq!(network.events("user").len(), 3);
+    let hours = || {
+        usage(&network, "--month 2026-11 --by container", "run_seconds")["db"]
+            .parse::<u32>()
+            .unwrap()
+            / 3600
+    };
+    assert_eq!(hours(), 480);
+
+    let mut file = std::fs::File::options()
+        .append(true)
+        .open(network.root().join("recording"))
+        .unwrap();
+    file.write_all(line("job", "destroy", 26).as_bytes()).unwrap();
+    replay_again();
+    assert_eq!(hours(), 600);
+    network.decide(&["chaincode", "propose", "billing"]);
+    agree(&network, "shop", "project=shop", |text| {
+        text.replace("\"second\"", "\"hour\"")
+    });
+    let issued = words(&said(
+        &network.e2l("provider", &["statement", "issue", "--month", "2026-11"]),
+    ));
+    assert!(
+        issued.contains("Run time 600 hour") && issued.contains("warning: 1.20 EUR before tax are at stake"),
+        "{issued}"
+    );
 }
 
 /// A task of the stack `beta` has the label of the Compose project `alpha` from its image.

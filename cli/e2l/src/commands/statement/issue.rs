@@ -1,16 +1,14 @@
 //! `e2l statement draft` and `issue`.
 
 use super::file::{FileReader, OutFile};
-use super::{show, verdict};
+use super::{readiness, show, verdict};
 use crate::commands::billing::{EndArgs, TariffArgs, caller, only, send_message};
 use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
-use crate::unix_now_nano;
-use crate::values::overrides::Override;
 use e2l_billing::contract::{Extra, TariffAction, logs};
-use e2l_billing::{Draft, Pricing, Statement};
+use e2l_billing::{Draft, Pricing};
 use e2l_query::{CheckedStatement, ReasonKind};
 use e2l_reader::Unproven;
 
@@ -71,10 +69,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     let draft = Draft::new(&record, args.end.of(&record)?, args.add.clone());
     let draft = source.reader().draft(record, &draft).await?;
     let pricing = Pricing::of(&draft.evidence);
-    if purpose == Purpose::Issue {
-        check_reported(&draft.statement, &pricing)?;
-        check_excluded(session, &draft)?;
-    }
+    readiness::check(session, &draft, &pricing, purpose == Purpose::Issue).await?;
     check_statement(session, &name, &pricing).await?;
     drop(pricing);
     // Write the file before issuing too, so that nothing is issued if the file cannot be written.
@@ -116,43 +111,6 @@ async fn write(
         Some(out) => out.write(source, checked).await.map(Some),
         None => Ok(None),
     }
-}
-
-/// Checks that all collectors and witnesses for which the statement must wait have reported up to the end of
-/// its period.
-fn check_reported(statement: &Statement, pricing: &Pricing<'_>) -> CliResult<()> {
-    let awaited = pricing.awaited(statement, unix_now_nano());
-    if awaited.is_empty() {
-        return Ok(());
-    }
-    Err(CliError::refused(
-        format!(
-            "{}/{} cannot be issued up to {}: {} has not reported so far",
-            statement.issuer,
-            statement.tariff,
-            statement.until,
-            awaited.join(", ")
-        ),
-        "wait for its next heartbeat, or omit --month and --until to bill what is reported. \
-         If the collector is gone for good, try again a day after that end",
-    ))
-}
-
-/// Refuses a statement that ignores the issuer's own exclusions, unless `--allow unexcluded` is given.
-fn check_excluded(session: &Session, draft: &CheckedStatement) -> CliResult<()> {
-    let unapplied = draft
-        .record
-        .unapplied_exclusions(session.actor(), &draft.statement);
-    if unapplied.is_empty() || session.allows(Override::Unexcluded) {
-        return Ok(());
-    }
-    let events = Vec::from_iter(unapplied.iter().map(ToString::to_string)).join(" and ");
-    Err(CliError::refused(
-        format!(
-            "NOT EXCLUDED: this statement counts the events of {events}, which you have asked to exclude; nothing was sent"
-        ),
-        "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow unexcluded",
-    ))
 }
 
 /// Puts a statement on the ledger, and checks it as its customer will. Returns it with the reader that has

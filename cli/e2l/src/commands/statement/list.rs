@@ -1,6 +1,6 @@
 //! `e2l statement list`.
 
-use crate::commands::billing::{ScopeArgs, live_reader, tariff_names, unagreed};
+use crate::commands::billing::{ScopeArgs, calendar, live_reader, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, stamp};
 use crate::session::Session;
@@ -10,7 +10,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("STATEMENT").names(),
         Column::new("CUSTOMER").names().optional(2),
-        Column::new("UNTIL (UTC)"),
+        Column::new("UNTIL (ITS ZONE)"),
         Column::new("TOTAL").right(),
         Column::new("STATE"),
         Column::new("STATE SINCE (UTC)").optional(1),
@@ -21,6 +21,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
             continue;
         }
         let record = live_reader(session)?.of(&name).record().await?;
+        let calendar = calendar(&record);
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;
@@ -46,7 +47,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
             table.push(vec![
                 Cell::new(&id, Style::Bold),
                 (&record.exchange.customer).into(),
-                day_and_time(issued.until_nano).into(),
+                format!("{:.16}", calendar.show(issued.until_nano)).into(),
                 total.into(),
                 Cell::new(&said, style),
                 day_and_time(since).into(),

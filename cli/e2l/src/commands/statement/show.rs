@@ -219,7 +219,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             .filter_map(|part| Some((part.name.as_str(), part.unconfirmed_since?))),
     );
     if parts.iter().any(|part| part.is_capped) {
-        session.note("^: the container's limit exceeds its host's size, so that size is billed");
+        session.note("^: less is billed, because the limit exceeds the host's size, alone or with the other containers there");
     }
     Ok(())
 }

@@ -6,7 +6,15 @@ use toml::de::{DeTable, DeValue, Deserializer};
 
 /// The tariff fields that the ledger stores as text, so that no digit is lost. A TOML file may also write
 /// them as numbers or dates.
-const EXACT_FIELDS: [&str; 6] = ["from", "price", "free", "above", "paused", "percent"];
+const EXACT_FIELDS: [&str; 7] = [
+    "from",
+    "default_limit",
+    "price",
+    "free",
+    "above",
+    "paused",
+    "percent",
+];
 
 /// Parses the text of a tariff file.
 ///

@@ -2,8 +2,9 @@
 
 use crate::error::{CliError, CliResult};
 use crate::output::{from_local, parse_moment_in, stamp, to_local};
-use e2l_ledger::event::Day;
-use e2l_usage::{DAY, Interval, time_of};
+use crate::values::month::Month;
+use crate::values::time_zone::time_zone;
+use e2l_usage::{DAY, Interval};
 use jiff::tz::TimeZone;
 
 /// Options that select a period.
@@ -12,24 +13,18 @@ pub struct PeriodArgs {
     /// Start of the period, such as 2026-11-01, yesterday or 2h [default: the beginning of today]
     #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
     since: Option<String>,
-    /// End of the period, written as for --since [default: now]
+    /// End of the period, written as for --since; a date is the first day that is left out [default: now]
     #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
     until: Option<String>,
-    /// A whole month, such as 2026-11
-    #[arg(long, value_name = "YEAR-MONTH", conflicts_with = "today")]
-    month: Option<String>,
+    /// A whole month, such as 2026-11, nov or last
+    #[arg(long, value_name = "MONTH", conflicts_with = "today")]
+    month: Option<Month>,
     /// Today, up to now (the default)
     #[arg(long)]
     today: bool,
     /// Time zone of the period, such as Europe/Zurich; the output stays in UTC [default: UTC]
     #[arg(long, value_name = "ZONE", value_parser = time_zone)]
     time_zone: Option<TimeZone>,
-}
-
-fn time_zone(name: &str) -> Result<TimeZone, String> {
-    TimeZone::get(name).map_err(|_| {
-        format!("`{name}` is not a time zone: write it as in the tz database, such as Europe/Zurich or America/New_York")
-    })
 }
 
 /// Returns the interval from the last midnight (UTC) to `now_nano`.
@@ -44,10 +39,7 @@ impl PeriodArgs {
     /// A time or month is malformed, or the period is empty or has not begun.
     pub fn read(&self, now_nano: i64) -> CliResult<Interval> {
         let zone = self.time_zone.clone().unwrap_or(TimeZone::UTC);
-        let local = |shown: i64| {
-            from_local(shown, &zone)
-                .ok_or_else(|| CliError::usage("the period is out of range", "name years from 1678 to 2261"))
-        };
+        let out_of_range = || CliError::usage("the period is out of range", "name years from 1678 to 2261");
         let typed = |text: &Option<String>| match text {
             Some(text) => parse_moment_in(text, now_nano, &zone)
                 .map(Some)
@@ -56,12 +48,12 @@ impl PeriodArgs {
         };
         let (from, to) = match &self.month {
             Some(month) => {
-                let (from, to) = whole_month(month)?;
-                (local(from)?, local(to)?)
+                let time = month.time(now_nano, &zone).ok_or_else(out_of_range)?;
+                (time.from, time.to)
             }
             None => {
                 let shown = to_local(now_nano, &zone).unwrap_or(now_nano);
-                let midnight = local(today(shown).from)?;
+                let midnight = from_local(today(shown).from, &zone).ok_or_else(out_of_range)?;
                 (
                     typed(&self.since)?.unwrap_or(midnight),
                     typed(&self.until)?.unwrap_or(now_nano),
@@ -84,33 +76,6 @@ impl PeriodArgs {
     }
 }
 
-/// Parses a month such as `2026-11`. Returns its end (UTC), in nanoseconds since the Unix epoch.
-///
-/// # Errors
-/// The text is not a month.
-pub fn month(text: &str) -> Result<i64, String> {
-    whole_month(text)
-        .map(|(_, end)| end)
-        .map_err(|error| error.to_string())
-}
-
-fn whole_month(text: &str) -> CliResult<(i64, i64)> {
-    let first = |month: &str| Some(time_of(Day::parse(&format!("{month}-01"))?).from);
-    let next = || {
-        let (year, month) = text.split_once('-')?;
-        let (year, month): (u32, u32) = (year.parse().ok()?, month.parse().ok()?);
-        let (year, month) = if month == 12 {
-            (year + 1, 1)
-        } else {
-            (year, month + 1)
-        };
-        first(&format!("{year:04}-{month:02}"))
-    };
-    first(text)
-        .zip(next())
-        .ok_or_else(|| CliError::usage(format!("`{text}` is not a month"), "write it like 2026-11"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,7 +94,7 @@ mod tests {
     fn a_month_is_that_of_utc_and_today_ends_now() {
         let now = 1_797_750_000 * 1_000_000_000;
         let of = |month: &str| {
-            let month = Some(month.to_owned());
+            let month = month.parse().ok();
             PeriodArgs { month, ..args() }.read(now)
         };
         let november = of("2026-11").unwrap();
@@ -138,18 +103,12 @@ mod tests {
             ("2026-11-01 00:00:00.000".to_owned(), 30)
         );
         assert_eq!(stamp(of("2025-12").unwrap().to), "2026-01-01 00:00:00.000");
-        for wrong in ["2026", "2026-13", "2026-1", "november", "2026-11-01"] {
-            assert!(
-                of(wrong).unwrap_err().to_string().contains("is not a month"),
-                "{wrong}"
-            );
-        }
         assert!(of("2027-01").unwrap_err().to_string().contains("in the future"));
         let today = args().read(now).unwrap();
         assert_eq!((today.from % DAY, today.to), (0, now));
         let backwards = PeriodArgs {
-            since: Some("9".to_owned()),
-            until: Some("8".to_owned()),
+            since: Some("1h".to_owned()),
+            until: Some("2h".to_owned()),
             ..args()
         };
         assert!(backwards.read(now).unwrap_err().to_string().contains("is empty"));
@@ -165,7 +124,7 @@ mod tests {
             (stamp(period.from), stamp(period.to))
         };
         let month = |month: &str| PeriodArgs {
-            month: Some(month.to_owned()),
+            month: month.parse().ok(),
             ..args()
         };
         // Clocks were put back on the 25th, at three in the morning.

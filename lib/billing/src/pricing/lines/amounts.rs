@@ -1,0 +1,192 @@
+//! Computes the quantity of each line, divides it among the line's tiers, and rounds its amount.
+
+use super::host_excess::HostExcess;
+use crate::money::{Exact, whole};
+use crate::pricing::book::{UsageBook, VersionScope, scopes};
+use crate::statement::Rules;
+use crate::tariff::measure::Quantity;
+use crate::tariff::terms::PricedLine;
+use billing_terms::Unit;
+use e2l_usage::Interval;
+
+/// The numbers of one line. Amounts are in the tariff's currency.
+pub struct LineAmount {
+    /// The billed quantity in each of the line's tiers.
+    pub quantities: Vec<Exact>,
+    /// The quantity that is not billed, because it exceeds what the hosts have.
+    pub above_hosts: Exact,
+    /// The billed amount before rounding.
+    pub exact: Exact,
+    /// The billed amount.
+    pub amount: Exact,
+    /// The amounts of the lowest and of the highest quantity.
+    pub proven: Exact,
+    pub possible: Exact,
+    /// The sum of the exact amounts of this line and of those that it is rounded with.
+    running_sum: Exact,
+}
+
+impl LineAmount {
+    /// Returns the part of the amount that is for unproven usage.
+    pub fn uncertain(&self) -> Exact {
+        (&self.amount - &self.proven).max(whole(0))
+    }
+}
+
+/// Prices the lines of all versions in `scopes`, in their order.
+///
+/// A line that keeps its prices in the next version is rounded once: each part gets the rounded running sum, less
+/// what the parts before it got.
+pub fn amounts(scopes: &[VersionScope<'_>], book: &UsageBook<'_>) -> Vec<LineAmount> {
+    let mut amounts = Vec::<LineAmount>::new();
+    // The previous version, and the index of its first line.
+    let mut previous: Option<(VersionScope<'_>, usize)> = None;
+    for &scope in scopes {
+        let first = amounts.len();
+        let rounding = |scope: VersionScope<'_>| (scope.terms.tariff.decimals(), scope.terms.tariff.rounding);
+        let continued = previous
+            .filter(|(earlier, _)| book.rules != Rules::V1 && rounding(*earlier) == rounding(scope))
+            .map(|(earlier, first)| (scope.terms.continued(earlier.terms), first));
+        for priced in &scope.terms.lines {
+            let before = continued.as_ref().and_then(|(lines, first)| {
+                let line = lines[priced.place]
+                    .filter(|line| (line.rate.per, &line.tiers) == (priced.rate.per, &priced.tiers))?;
+                Some(amounts[first + line.place].running_sum.clone())
+            });
+            amounts.push(amount(scope, priced, book, before.unwrap_or_default()));
+        }
+        previous = Some((scope, first));
+    }
+    amounts
+}
+
+/// Returns the sum of the rounded amounts of all lines.
+pub fn sum(scopes: &[VersionScope<'_>], book: &UsageBook<'_>) -> Exact {
+    amounts(scopes, book).iter().map(|line| &line.amount).sum()
+}
+
+/// Prices one line. `before` is the exact amount of the earlier lines that it is rounded with.
+fn amount(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>, before: Exact) -> LineAmount {
+    let (least, most, above_hosts) = by_tier(scope, priced, book);
+    let cost = |quantities: &[Exact]| -> Exact {
+        let each = quantities.iter().zip(&priced.tiers);
+        each.map(|(quantity, (_, price))| quantity * price).sum()
+    };
+    let rounded =
+        |quantities: &[Exact]| scope.rounded(&(&before + cost(quantities))) - scope.rounded(&before);
+    let (proven, possible) = (rounded(&least), rounded(&most));
+    let quantities = scope.billed((least, most));
+    let exact = cost(&quantities);
+    LineAmount {
+        amount: scope.billed((&proven, &possible)).clone(),
+        running_sum: before + &exact,
+        quantities,
+        above_hosts,
+        exact,
+        proven,
+        possible,
+    }
+}
+
+/// The lowest and the highest quantity of a line, and how much the hosts' sizes take from the billed one.
+#[derive(Default)]
+struct Measured {
+    least: Exact,
+    most: Exact,
+    above_hosts: Exact,
+}
+
+fn quantity(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> Measured {
+    if priced.rate.per == Unit::Month {
+        let months = scope.terms.months(scope.time);
+        let months: Exact = months
+            .map(|(month, part)| whole(part.length()) / whole(month.length()))
+            .sum();
+        return Measured {
+            least: months.clone(),
+            most: months,
+            ..Measured::default()
+        };
+    }
+    let mut all = Quantity::default();
+    for (usage, scope) in book.selected(scope, priced) {
+        usage
+            .quantities(&usage.life, scope, priced)
+            .for_each(|(_, quantity)| all += quantity);
+    }
+    let (least, most) = all.in_units(&priced.measure);
+    let excess = HostExcess::of(scope, priced, book).in_units();
+    Measured {
+        least: least - &excess.0,
+        most: most - &excess.1,
+        above_hosts: scope.billed(excess),
+    }
+}
+
+/// Returns the lowest and the highest quantity of a line, each divided among the line's tiers, and how much the
+/// hosts' sizes take from the billed one. The tier depends on the whole month's usage so far, including what
+/// earlier statements have billed.
+fn by_tier(
+    scope: VersionScope<'_>,
+    priced: &PricedLine,
+    book: &UsageBook<'_>,
+) -> (Vec<Exact>, Vec<Exact>, Exact) {
+    if priced.tiers.len() == 1 {
+        let all = quantity(scope, priced, book);
+        return (vec![all.least], vec![all.most], all.above_hosts);
+    }
+    let nothing = vec![whole(0); priced.tiers.len()];
+    let (mut least, mut most, mut above_hosts) = (nothing.clone(), nothing, whole(0));
+    for (month, time) in scope.terms.months(scope.time) {
+        let earlier = Interval::new(month.from.max(scope.since), time.from);
+        let before = used(
+            VersionScope {
+                time: earlier,
+                ..scope
+            },
+            priced,
+            book,
+        );
+        let added = quantity(VersionScope { time, ..scope }, priced, book);
+        fill(&mut least, priced, before.0, &added.least);
+        fill(&mut most, priced, before.1, &added.most);
+        above_hosts += added.above_hosts;
+    }
+    (least, most, above_hosts)
+}
+
+/// Returns the lowest and the highest quantity that has used up a line's free units and tiers within the time of
+/// `scope`, which may lie before its version began. Each version counts what it has billed for that line.
+fn used(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (Exact, Exact) {
+    if book.rules == Rules::V1 {
+        let all = quantity(scope, priced, book);
+        return (all.least, all.most);
+    }
+    let (mut least, mut most) = (whole(0), whole(0));
+    for earlier in scopes(book.versions, scope.time) {
+        let Some(line) = scope.terms.continued(earlier.terms)[priced.place] else {
+            continue;
+        };
+        let mut part = quantity(earlier, line, book);
+        if earlier.terms.tariff.bills != scope.terms.tariff.bills {
+            part.most = earlier.billed((part.least, part.most));
+            part.least = part.most.clone();
+        }
+        let factor = whole(line.measure.unit.divisor()) / whole(priced.measure.unit.divisor());
+        least += part.least * &factor;
+        most += part.most * &factor;
+    }
+    (least, most)
+}
+
+/// Distributes the quantity `added` among the tiers, given that the month's earlier usage is `before`.
+fn fill(quantities: &mut [Exact], priced: &PricedLine, before: Exact, added: &Exact) {
+    let mut until = &before + added;
+    for (quantity, (above, _)) in quantities.iter_mut().zip(&priced.tiers).rev() {
+        let from = above.max(&before);
+        if *from < until {
+            *quantity += &until - from;
+            until = from.clone();
+        }
+    }
+}
