@@ -97,10 +97,15 @@ def amount(rate, run, world, moment):
     return factor * min(limit, size(world, meter, moment))
 
 
+def end(rate, run):
+    """Up to when a line bills a run."""
+    return max(run["to"], run["from"] + rate["minimum_seconds"] * SECOND)
+
+
 def quantity(tariff, rate, world, period):
     """What a line bills within a period, in nanoseconds times its meter, or as a count."""
     meter, late = UNITS[rate["per"]][0], tariff["late_days"] * 86400 * SECOND
-    sharing = [other for other in tariff["lines"] if UNITS[other["per"]][0] == meter]
+    sharing = [rate] + [other for other in tariff["lines"] if UNITS[other["per"]][0] == meter]
     count, changes = 0, defaultdict(lambda: [0, 0])
     for events, life in world["containers"]:
         for number, run in enumerate(life):
@@ -108,15 +113,16 @@ def quantity(tariff, rate, world, period):
             if first <= run["from"] < period[1] and is_billed(tariff, rate, events, run["from"]):
                 count += meter == "start" or number == 0
             first = max(first, run["from"])
-            last = min(period[1], max(run["to"], run["from"] + rate["minimum_seconds"] * SECOND))
+            last = min(period[1], max(end(line, run) for line in sharing))
             if meter in ("start", "container") or first >= last:
                 continue
-            cuts = {int(event["time_nano"]) for event in events + world["hosts"]}
+            cuts = {int(event["time_nano"]) for event in events + world["hosts"]} | {end(line, run) for line in sharing}
             for since, until in pairwise(sorted({first, last} | {cut for cut in cuts if first < cut < last})):
                 for place, rates in enumerate([[rate], sharing]):
-                    if any(is_billed(tariff, one, events, since) for one in rates):
-                        changes[since][place] += amount(rate, run, world, since)
-                        changes[until][place] -= amount(rate, run, world, since)
+                    line = next((one for one in rates if is_billed(tariff, one, events, since)), None)
+                    if line and since < end(line, run):
+                        changes[since][place] += amount(line, run, world, since)
+                        changes[until][place] -= amount(line, run, world, since)
     if meter in ("start", "container"):
         return count
     total = own = shared = 0
@@ -152,9 +158,9 @@ def graduated(rate, units):
 def continued(tariff, earlier):
     """The lines of an earlier version that a version's lines continue, by their names."""
     found, left = {}, list(earlier["lines"])
-    for field in ("name", "of"):
+    for key in (lambda line: line["name"], lambda line: (line.get("of"), line["per"], prices(line))):
         for rate in tariff["lines"]:
-            same = [line for line in left if UNITS[line["per"]][0] == UNITS[rate["per"]][0] and line.get(field) == rate.get(field)]
+            same = [line for line in left if UNITS[line["per"]][0] == UNITS[rate["per"]][0] and key(line) == key(rate)]
             if same and rate["name"] not in found:
                 found[rate["name"]] = same[0]
                 left.remove(same[0])

@@ -69,8 +69,10 @@ export function ofContainer(id, signal) {
     parties(of, viewer),
     numbers([
       [money(total, of), `so far${beforeTax(of)}${has_tiers ? ", without free units and tiers" : ""}`],
-      limits.length > 0 && [limits.at(-1)[1].replace("none", basis === "limits" ? "the whole host" : "none"), `the ${basis} that it pays for`],
+      limits.length > 0 && [limits.at(-1)[1], `its ${basis}`],
     ].filter(Boolean)),
+    basis === "limits" && limits.some(([, words]) => words === "none") &&
+      h("p", {}, "Without a limit it counts as the tariff's default, or else as its host. A bill divides one host among all such containers."),
     limits.length > 1 && facts(limits.slice(-10).map(([since, words]) => [`From ${stamp(since)} ${zone()}`, words])),
     table([
       ["Line", (row) => name(row.text)],

@@ -27,7 +27,7 @@ pub struct ExportArgs {
     /// Directory for the files; an export that is there is brought up to date
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// From this day on, such as 2026-11-01 or today [default: the first day that there is]
+    /// From this day of UTC on, such as 2026-11-01 or today [default: the first day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     since: Option<Day>,
     /// Up to this day, which is the first that is left out [default: after the newest day that there is]

@@ -14,7 +14,7 @@ use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, quoted, sanitise, short_stamp};
 use crate::session::Session;
-use crate::values::time_zone::rule_of;
+use crate::values::time_zone::{last_day_by_other_rules, rule_of};
 use e2l_billing::contract::{Bills, TariffAction};
 use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
 use e2l_ledger::Role;
@@ -150,7 +150,18 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         .filter(|_| tariff.time_zone_rule.is_none())
     {
         let unknown = || wrong(format!("`{zone}` is not a time zone, such as Europe/Zurich"));
-        tariff.time_zone_rule = Some(rule_of(zone).ok_or_else(unknown)?.to_owned());
+        let rule = rule_of(zone).ok_or_else(unknown)?;
+        if let Some(day) = tariff
+            .from
+            .parse()
+            .ok()
+            .and_then(|first| last_day_by_other_rules(zone, first))
+        {
+            return Err(wrong(format!(
+                "on {day}, {zone} does not follow its newest rule, `{rule}`: write that time's rule as `time_zone_rule`, and begin a new version where it ends"
+            )));
+        }
+        tariff.time_zone_rule = Some(rule.to_owned());
     }
     let terms = Terms::of(tariff).map_err(wrong)?;
     let config = session.current_config().await?;

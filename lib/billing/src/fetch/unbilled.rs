@@ -8,8 +8,11 @@ use crate::pricing::billed_runs::BilledRuns;
 use crate::pricing::evidence::{Evidence, Recordings};
 use crate::tariff::record::Record;
 use e2l_reader::Source;
-use e2l_usage::Interval;
+use e2l_usage::{DAY, Interval};
 use std::collections::BTreeSet;
+
+/// For how long statements mention the runs of a silent collector that an earlier one has given up, in nanoseconds.
+const SILENT_FOR: i64 = 100 * DAY;
 
 impl<S: Source> Fetcher<'_, S> {
     /// Reads a statement's containers together with the *quiet* ones: those that the lists no longer have for its
@@ -29,7 +32,11 @@ impl<S: Source> Fetcher<'_, S> {
             return Ok(None);
         }
         let from = evidence.parameters.time.from;
-        let heard = if evidence.has_given_up_runs { from } else { 0 };
+        let heard = if evidence.has_given_up_runs {
+            from.saturating_sub(SILENT_FOR)
+        } else {
+            0
+        };
         let mut view = LedgerView::new(record, evidence.parameters.height, from);
         let gatherer = self.gatherer(&view);
         for recorded_by in BTreeSet::from_iter(versions.iter().map(|terms| terms.tariff.recorded_by.as_str()))
@@ -57,8 +64,13 @@ impl<S: Source> Fetcher<'_, S> {
         period: Interval,
         billed: &mut BilledRuns,
     ) -> Result<(), BillingError<S::Error>> {
-        let view = |since| LedgerView::new(record, record.height, since);
         billed.exclude(&self.name, record.exclusions_at(record.height));
+        let Some((last, message)) = record
+            .before(u32::MAX)
+            .and_then(|last| record.issued(last.number))
+        else {
+            return self.add_next(record, period, billed).await;
+        };
         for number in record.valid_before(u32::MAX) {
             let versions = self.versions(record, number)?;
             let issued = self.as_issued(record, number, &versions)?;
@@ -66,19 +78,44 @@ impl<S: Source> Fetcher<'_, S> {
             else {
                 continue;
             };
-            let view = LedgerView {
-                rules: issued.rules,
-                closed_nano: closing(record, &issued, &versions).unwrap_or(i64::MAX),
-                ..view(issued.time.from)
-            };
-            billed.add(&self.name, &self.read(versions, &view).await?, time, true);
+            let closed_nano = closing(record, &issued, &versions).unwrap_or(i64::MAX);
+            let has_other_exclusions =
+                record.exclusions_at(last.height) != record.exclusions_at(record.height);
+            // What was recorded since the last statement is billed only by the next one's corrections.
+            let next =
+                (has_other_exclusions || closed_nano > message.time_nano).then_some((record.height, false));
+            for (height, is_issued) in [(last.height, true)].into_iter().chain(next) {
+                let view = LedgerView {
+                    rules: issued.rules,
+                    closed_nano,
+                    ..LedgerView::new(record, height, issued.time.from)
+                };
+                billed.add(
+                    &self.name,
+                    &self.read(versions.clone(), &view).await?,
+                    time,
+                    is_issued,
+                );
+            }
         }
+        self.add_next(record, period, billed).await
+    }
+
+    /// Adds what the lines of the next statement would bill within `period`.
+    async fn add_next(
+        &self,
+        record: &Record,
+        period: Interval,
+        billed: &mut BilledRuns,
+    ) -> Result<(), BillingError<S::Error>> {
         let versions = self.versions(record, u32::MAX)?;
         let since = begin(record, u32::MAX, &versions).unwrap_or(i64::MAX);
         if let Some(time) = Interval::new(since, i64::MAX).common(period) {
             billed.add(
                 &self.name,
-                &self.read(versions, &view(time.from)).await?,
+                &self
+                    .read(versions, &LedgerView::new(record, record.height, time.from))
+                    .await?,
                 time,
                 false,
             );

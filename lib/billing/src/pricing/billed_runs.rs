@@ -204,11 +204,12 @@ impl BilledRuns {
             .filter(|time| contains(&ran, *time))
         {
             let billing = Vec::from_iter(statements.iter().filter(|one| contains(&one.billed, time)));
-            let fate = match billing[..] {
-                [one] if one.is_issued => Fate::Billed,
-                [_] => Fate::Due,
-                [_, ..] => Fate::BilledTwice(billing.iter().map(|one| one.tariff.clone()).collect()),
-                [] => {
+            let tariffs = BTreeSet::from_iter(billing.iter().map(|one| &one.tariff));
+            let fate = match tariffs.len() {
+                1 if billing.iter().any(|one| one.is_issued) => Fate::Billed,
+                1 => Fate::Due,
+                2.. => Fate::BilledTwice(tariffs.into_iter().cloned().collect()),
+                0 => {
                     let tariffs = selecting.iter().filter(|(_, times)| contains(times, time));
                     let tariffs = BTreeSet::from_iter(tariffs.map(|(name, _)| (*name).clone()));
                     let is_in = |list: fn(&Times) -> &[Interval]| {

@@ -25,6 +25,8 @@ pub struct ContainerUsage<'a> {
     pub container: &'a Container,
     pub life: Life,
     pub watch: &'a Watch,
+    /// The recordings of the collectors that have replaced the first one, in their order.
+    later: Vec<(&'a Container, &'a Watch)>,
     /// The smallest interval that contains all runs, and all times in which the container may have run.
     hull: Interval,
     /// For each run, the first event on the ledger that records it. `None` if the container has no event that
@@ -98,6 +100,27 @@ impl<'a> ContainerUsage<'a> {
         Interval::new(self.hull.from, until).common(scope.time).is_some()
     }
 
+    /// Returns the times in which a name selects the container. Each collector's names count up to its last report, and
+    /// the last one's beyond.
+    fn times_of_name(&self, filter: &Filter) -> Vec<Interval> {
+        let (mut times, mut reported) = (filter.times(self.container, self.watch), self.watch.last_report());
+        for (container, watch) in &self.later {
+            let Some(since) = reported.filter(|since| watch.last_report() > Some(*since)) else {
+                continue;
+            };
+            let (before, after) = (Interval::new(i64::MIN, since), Interval::new(since, i64::MAX));
+            let named = filter.times(container, watch);
+            times = merged(
+                before
+                    .common_with(&times)
+                    .chain(after.common_with(&named))
+                    .collect(),
+            );
+            reported = watch.last_report();
+        }
+        times
+    }
+
     fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
         let (container, watch) = recordings.first()?;
         let life = continued_life(recordings);
@@ -119,6 +142,7 @@ impl<'a> ContainerUsage<'a> {
         });
         Some(Self {
             first_records: first_records.collect(),
+            later: recordings[1..].to_vec(),
             container,
             life,
             watch,
@@ -333,6 +357,7 @@ impl<'a> UsageBook<'a> {
                     .holds(usage.container, usage.watch)
                     .then_some(Interval::ALWAYS),
             ),
+            Rules::V2 if filter.key == Key::Container => usage.times_of_name(filter),
             Rules::V2 => filter.times(usage.container, usage.watch),
         }
     }

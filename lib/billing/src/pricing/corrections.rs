@@ -11,7 +11,7 @@ use super::lines::run_parts::{RunPart, parts, parts_of};
 use super::witnesses::BilledTime;
 use crate::money::{Exact, fixed, whole};
 use crate::statement::{Correction, LateRun, Rules};
-use billing_terms::Tax;
+use billing_terms::{Party, Tax};
 use e2l_usage::Interval;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,6 +61,8 @@ pub struct CorrectedLine {
     /// The taxes and the decimals of the line's tariff version.
     pub taxes: Vec<Tax>,
     pub decimals: u8,
+    /// The buyer that this version names.
+    pub buyer: Option<Party>,
 }
 
 /// The adjustments that a statement makes to earlier statements.
@@ -87,8 +89,26 @@ impl Corrections {
         let books = period.recordings.each_ref().map(Recordings::book);
         let mut raised = BTreeSet::new();
         let [old, new] = books.each_ref().map(|book| amounts(&scopes, book));
-        for (((scope, priced), (before, now)), line) in priced(&scopes).zip(old.iter().zip(&new)).zip(1..) {
-            if before.amount == now.amount {
+        // An earlier statement's rules may overcharge. The correction adds no more than its own rules would.
+        let most = (newer.rules != rules).then(|| {
+            let [old, new] = period
+                .recordings
+                .each_ref()
+                .map(|read| amounts(&scopes, &read.book_by(rules)));
+            Vec::from_iter(
+                old.iter()
+                    .zip(&new)
+                    .map(|(before, now)| &now.amount - &before.amount),
+            )
+        });
+        for (((scope, priced), (before, now)), line) in priced(&scopes).zip(old.iter().zip(&new)).zip(1_u32..)
+        {
+            let most = most
+                .as_ref()
+                .and_then(|most| most.get(line as usize - 1))
+                .cloned();
+            let amount = most.into_iter().fold(&now.amount - &before.amount, Exact::min);
+            if amount == whole(0) {
                 continue;
             }
             let decimals = scope.terms.tariff.decimals();
@@ -97,9 +117,9 @@ impl Corrections {
                 line,
                 name: priced.rate.name.clone(),
                 before: fixed(&before.amount, decimals),
-                now: fixed(&now.amount, decimals),
+                now: fixed(&(&before.amount + &amount), decimals),
                 amount: fixed(
-                    &(&now.amount - &before.amount),
+                    &amount,
                     if rules == Rules::V1 {
                         newer.decimals()
                     } else {
@@ -115,6 +135,12 @@ impl Corrections {
                 runs,
                 taxes: scope.terms.tariff.taxes.clone(),
                 decimals,
+                buyer: scope
+                    .terms
+                    .tariff
+                    .invoice
+                    .as_ref()
+                    .map(|invoice| invoice.buyer.clone()),
             });
             self.uncertain += now.uncertain() - before.uncertain();
         }

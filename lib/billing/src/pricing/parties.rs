@@ -1,7 +1,7 @@
 //! Decides whom an invoice names.
 
 use super::statement::Pricing;
-use crate::statement::Rules;
+use crate::statement::{Correction, Rules};
 use billing_terms::{Invoice, Party};
 
 /// A change of an invoice's buyer or seller within a statement's period.
@@ -43,6 +43,15 @@ impl<'a> Pricing<'a> {
         Some(Invoice {
             buyer: of_period.buyer.clone(),
             ..newest?.clone()
+        })
+    }
+
+    /// Returns the corrections of time in which the buyer was another than the statement's, each with that buyer.
+    pub fn corrections_of_other_buyers(&self) -> impl Iterator<Item = (&Correction, &Party)> {
+        let invoice = self.evidence.last_version.invoice.as_ref();
+        self.evidence.corrections.lines.iter().filter_map(move |line| {
+            let buyer = line.buyer.as_ref()?;
+            (!is_same(buyer, &invoice?.buyer)).then_some((&line.correction, buyer))
         })
     }
 

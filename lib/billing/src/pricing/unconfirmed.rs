@@ -38,8 +38,17 @@ impl Pricing<'_> {
         let wider = with_quiet.map(|recordings| recordings.book_by(rules));
         let book = wider.as_ref().unwrap_or(&self.book);
         let open = self.scopes.iter().flat_map(|&scope| {
-            let each = book.recorded_for(scope).iter();
-            each.filter_map(move |usage| Some((usage, unbilled_since(book, usage, scope)?)))
+            // The highest amount has the unconfirmed time, but not of a quiet container.
+            let listed = self
+                .book
+                .recorded_for(scope)
+                .iter()
+                .filter(|_| scope.terms.tariff.bills == Bills::Highest);
+            let billed = BTreeSet::from_iter(listed.map(|usage| usage.container.begun()));
+            book.recorded_for(scope).iter().filter_map(move |usage| {
+                let bills_doubts = billed.contains(&usage.container.begun());
+                Some((usage, unbilled_since(book, usage, scope, bills_doubts)?))
+            })
         });
         let open = Vec::from_iter(open);
         let is_awaited = |usage: &ContainerUsage<'_>| {
@@ -70,12 +79,14 @@ impl Pricing<'_> {
 }
 
 /// Returns the time after which a container's open run is not billed, if `scope` would bill it then.
-fn unbilled_since(book: &UsageBook<'_>, usage: &ContainerUsage<'_>, scope: VersionScope<'_>) -> Option<i64> {
+fn unbilled_since(
+    book: &UsageBook<'_>,
+    usage: &ContainerUsage<'_>,
+    scope: VersionScope<'_>,
+    bills_doubts: bool,
+) -> Option<i64> {
     let run = usage.life.runs.last().filter(|run| run.end == End::Open)?;
-    let doubted = usage
-        .life
-        .unconfirmed_since(run)
-        .filter(|_| scope.terms.tariff.bills == Bills::Lowest);
+    let doubted = usage.life.unconfirmed_since(run).filter(|_| !bills_doubts);
     let since = doubted.unwrap_or(run.time.to);
     let time = Interval::new(since, i64::MAX).common(scope.time)?;
     let mut lines = scope

@@ -26,7 +26,9 @@ impl fmt::Display for Change {
             (None, after) => write!(f, "{field} is new: {}", after.as_deref().unwrap_or_default()),
         }?;
         // A statement has the invoice details of the newest agreed version, but the parties of its period.
-        let is_of_period = field.starts_with("invoice: buyer") || field == "invoice: seller: name";
+        let is_of_period = field.starts_with("invoice: buyer")
+            || field == "invoice: seller: name"
+            || field == "invoice: seller: tax_number" && self.before.is_some() && self.after.is_some();
         match field.starts_with("invoice") && !is_of_period {
             true => f.write_str(" (AT ONCE, from the next statement on)"),
             false => Ok(()),

@@ -91,7 +91,7 @@ impl Terms {
     /// Returns for each line the line of an `earlier` version that it continues, if any.
     ///
     /// Both count the same thing, in whatever unit. Lines with the same name and `of` are paired first, then
-    /// those with the same name, and then those with the same `of`, each in their order.
+    /// those with the same name, and then renamed ones with the same `of` and prices, each in their order.
     pub(crate) fn continued<'a>(&self, earlier: &'a Self) -> Vec<Option<&'a PricedLine>> {
         let (mut left, mut found) = (Vec::from_iter(&earlier.lines), vec![None; self.lines.len()]);
         for (by_name, by_selector) in [(true, true), (true, false), (false, true)] {
@@ -103,7 +103,11 @@ impl Terms {
             {
                 let place = left.iter().position(|other| {
                     other.measure.unit.counts == line.measure.unit.counts
-                        && (!by_name || other.rate.name == line.rate.name)
+                        && if by_name {
+                            other.rate.name == line.rate.name
+                        } else {
+                            other.rate.per == line.rate.per && other.tiers == line.tiers
+                        }
                         && (!by_selector || other.of == line.of)
                 });
                 *found = place.map(|place| left.remove(place));

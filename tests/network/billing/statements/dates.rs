@@ -30,6 +30,18 @@ fn a_date_is_the_start_of_that_day_in_the_tariffs_zone() {
     assert!(used.contains(" 48:00:00"), "{used}");
     assert_eq!(office.statement("draft --until 2026-11-03")["total"], "48.00");
 
+    let changed = office.file(
+        "changed.toml",
+        &super::TARIFF
+            .replace("late_days", "time_zone = \"America/Mexico_City\"\nlate_days")
+            .replace("2026-01-01", "2022-01-01"),
+    );
+    office.is_refused(
+        "provider",
+        &["tariff", "propose", changed.to_str().unwrap()],
+        "on 2022-10-01, America/Mexico_City",
+    );
+
     for typed in ["2026", "202611", "1.11", "7"] {
         office.is_refused("user", &["usage", "--since", typed], "is not a moment");
     }

@@ -84,6 +84,22 @@ fn containers_together_count_as_their_host_at_most() {
     assert_eq!(column(&draft["lines"], "quantity"), ["3720", "11904"]);
     assert_eq!(draft["lines"][0]["without_limit"]["count"], 10);
 
+    // Each container shares the host by the terms of its own line.
+    for (name, db, web, expected) in [
+        ("below", "4", "0.5", ["8928", "2604"]),
+        ("above", "6", "2", ["6696", "5208"]),
+    ] {
+        let lines = [("db", db), ("web", web)].map(|(name, limit)| {
+            cpu(
+                name,
+                json!({ "of": format!("service={name}"), "default_limit": limit }),
+            )
+        });
+        office.agree_to(&hourly(name, json!({ "lines": lines })));
+        let draft = office.statement(&format!("draft provider/{name} --month 2026-12"));
+        assert_eq!(column(&draft["lines"], "quantity"), expected);
+    }
+
     // Another host adds its own size, and its limited container keeps its limit.
     let members = Members::of(&office.0.network).unwrap();
     office.0.provider = members.collector(2, "provider").unwrap();
@@ -134,7 +150,7 @@ fn a_line_that_is_free_for_want_of_limits_says_so() {
 
 #[test]
 fn a_statement_that_the_old_rules_make_too_high_is_undecided() {
-    let office = ten_on_one_host();
+    let mut office = ten_on_one_host();
     office.agree_to(&hourly("shop", json!({ "lines": cpu_and_memory() })));
     let members = Members::of(&office.0.network).unwrap();
     let old = office.0.runtime.block_on(async {
@@ -158,4 +174,9 @@ fn a_statement_that_the_old_rules_make_too_high_is_undecided() {
         shown.contains("valid, with remarks") && shown.contains(why),
         "{shown}"
     );
+
+    // The host was billed in full already.
+    let late = december(&office.0, "late", "web", Some(Resources::default()));
+    office.record(late);
+    assert_eq!(office.statement("draft --until now")["total"], "0.00");
 }

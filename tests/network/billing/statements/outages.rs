@@ -2,7 +2,7 @@
 
 use super::{DAY, Office, PROJECT, ago, column, hourly, on_the_second, words};
 use e2l_event::{Day, made_up_id};
-use e2l_tests::{HostClock, Network, said};
+use e2l_tests::{HostClock, Members, Network, said};
 use serde_json::json;
 
 #[test]
@@ -69,17 +69,12 @@ fn a_quiet_container_is_found_and_billed_in_full_after_the_wait() {
     let mut office = Office::set(&[open, vec![inventory]], scenario);
     let day = |days: i64| Day::of(start + days * DAY).to_string();
     office.agree_to(&hourly("shop", json!({ "from": day(20), "late_days": 7 })));
+    office.agree_to(&hourly(
+        "highest",
+        json!({ "from": day(20), "late_days": 7, "bills": "highest" }),
+    ));
 
-    let clock = HostClock::new();
-    clock.set(40 * 86_400);
-    for actor in Network::actors() {
-        office.0.network.stop_peer(actor);
-    }
-    for actor in Network::actors() {
-        office.0.network.start_peer_with_clock(actor, &clock);
-    }
-    office.0.network.wait_for_leader();
-    office.0.now += 40 * DAY;
+    let clock = days_later(&mut office, 40);
     let unconfirmed = format!("{start}:{id}");
     let heartbeats = [22, 21, 20, 19, 0].map(|days| {
         office
@@ -92,13 +87,15 @@ fn a_quiet_container_is_found_and_billed_in_full_after_the_wait() {
         let mut command = office.0.network.e2l_command("provider", &arguments);
         command.envs(clock.environment()).output().unwrap()
     };
-    let issue = format!("statement issue --until {}", day(30));
-    let refused = run(&office, issue.clone());
-    let text = words(&said(&refused));
-    assert!(
-        !refused.status.success() && text.contains("240.00 EUR before tax are at stake"),
-        "{text}"
-    );
+    let issue = |tariff: &str| format!("statement issue provider/{tariff} --until {}", day(30));
+    for tariff in ["shop", "highest"] {
+        let refused = run(&office, issue(tariff));
+        let text = words(&said(&refused));
+        assert!(
+            !refused.status.success() && text.contains("240.00 EUR before tax are at stake"),
+            "{text}"
+        );
+    }
     let rows = |command: &str| {
         let output = run(
             &office,
@@ -118,10 +115,56 @@ fn a_quiet_container_is_found_and_billed_in_full_after_the_wait() {
     let mut labels = office.0.life("web", 0, 0, &[PROJECT]).remove(0);
     labels.action = "labels".to_owned();
     office.record(vec![labels]);
-    let issued = run(&office, issue);
+    let issued = run(&office, issue("shop"));
     let text = words(&said(&issued));
     assert!(
         issued.status.success() && text.contains("Total, EUR 240.00"),
         "{text}"
     );
+}
+
+#[test]
+fn the_second_month_of_an_outage_is_named_too() {
+    let scenario = on_the_second();
+    let (start, id) = (scenario.now, made_up_id("web"));
+    let inventory = scenario.report("inventory", 0, &[("containers", &format!("{id}@{start}"))]);
+    let open = scenario.life("web", 0, 0, &[PROJECT])[..2].to_vec();
+    let mut office = Office::set(&[open, vec![inventory]], scenario);
+    let day = |days: i64| Day::of(start + days * DAY).to_string();
+    office.agree_to(&hourly("shop", json!({ "from": day(0), "late_days": 7 })));
+    let clock = days_later(&mut office, 60);
+    office.0.provider = Members::of(&office.0.network)
+        .unwrap()
+        .collector(2, "provider")
+        .unwrap();
+    let heartbeats = [50, 40, 35, 34, 33, 32, 0].map(|days| office.0.report("heartbeat", days * 86_400, &[]));
+    office.0.record(&heartbeats);
+    let issue = |more: &[&str]| {
+        let mut command = office
+            .0
+            .network
+            .e2l_command("provider", &[&["statement", "issue"], more].concat());
+        words(&said(&command.envs(clock.environment()).output().unwrap()))
+    };
+    issue(&["--until", &day(30), "--allow", "outage"]);
+    let said = issue(&["--until", &day(40)]);
+    assert!(
+        said.contains("warning: 240.00 EUR before tax are at stake"),
+        "{said}"
+    );
+}
+
+/// Starts the peers again with a clock that is so many days ahead, and returns that clock.
+fn days_later(office: &mut Office, days: i64) -> HostClock {
+    let clock = HostClock::new();
+    clock.set(days * 86_400);
+    for actor in Network::actors() {
+        office.0.network.stop_peer(actor);
+    }
+    for actor in Network::actors() {
+        office.0.network.start_peer_with_clock(actor, &clock);
+    }
+    office.0.network.wait_for_leader();
+    office.0.now += days * DAY;
+    clock
 }

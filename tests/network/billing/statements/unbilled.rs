@@ -76,4 +76,8 @@ fn coverage_names_the_reason_for_all_that_no_statement_bills() {
     );
     assert_eq!(office.statement("issue")["total"], "10.00");
     assert!(!office.says(&coverage).contains("in no statement yet"));
+    let corrected = office.0.life("corrected", 3 * HOUR, HOUR, &[PROJECT]);
+    office.record(corrected);
+    let said = office.says(&coverage);
+    assert!(said.contains("2:00:00 of it is in no statement yet"), "{said}");
 }

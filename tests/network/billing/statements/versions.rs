@@ -82,6 +82,13 @@ fn each_amount_has_the_tax_of_its_time_and_each_invoice_its_buyer() {
         office.statement("draft --month 2026-12")["invoice"]["buyer"]["name"],
         "Successor"
     );
+    let later = office.0.life("later", from, to, &[PROJECT]);
+    office.record(later);
+    let said = office.says("statement draft --month 2026-12");
+    assert!(
+        said.contains("24.00 EUR, is for the time of another buyer, Shop"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -104,11 +111,17 @@ fn allowances_count_what_was_billed_and_a_price_is_rounded_once() {
             json!({ "containers": one }),
             "360.00",
         ),
-        // The line gets another name and unit: 360 of its 540 free hours are used up.
+        // The line gets another name, or another unit: 360 of its 540 free hours are used up.
         (
             "renamed",
             json!({ "lines": hours("540") }),
-            json!({ "lines": free("Time", "second", "1944000", "0.001") }),
+            json!({ "lines": free("Time", "hour", "540", "1") }),
+            "180.00",
+        ),
+        (
+            "seconds",
+            json!({ "lines": hours("540") }),
+            json!({ "lines": free("Run time", "second", "1944000", "0.001") }),
             "648.00",
         ),
         // A new line has billed nothing yet.
@@ -170,4 +183,51 @@ fn a_name_selects_while_the_container_has_it_and_idle_selectors_are_named() {
     );
     let shop = office.statement("draft provider/shop --month 2026-11");
     assert_eq!(column(&shop["lines"], "quantity"), ["720", "240"]);
+}
+
+#[test]
+fn a_new_line_has_its_own_free_units() {
+    let office = two_projects();
+    let first = hourly(
+        "shop",
+        json!({ "lines": [{ "name": "Trial", "per": "hour", "price": "0" }] }),
+    );
+    office.agree_to(&first);
+    let lines = json!([{ "name": "Standard", "per": "hour", "price": "1", "free": "360" }]);
+    office.agree_to(&with(
+        &first,
+        json!({ "version": 2, "from": "2026-11-16", "lines": lines }),
+    ));
+    assert_eq!(office.statement("draft --month 2026-11")["total"], "0.00");
+}
+
+#[test]
+fn a_name_counts_that_a_replacing_collector_has_recorded() {
+    let mut scenario = on_the_second();
+    let now = scenario.now;
+    let [from, replaced, renamed, to] =
+        ["2026-11-01", "2026-11-03", "2026-11-05", "2026-11-11"].map(|day| ago(&scenario, day));
+    let mut life = scenario.life("pool-1", from, to, &[PROJECT]);
+    life.insert(2, scenario.at("pool-1", "rename", renamed, (from, None)));
+    for event in &mut life[2..] {
+        event.attributes.insert("name".to_owned(), "acme".to_owned());
+    }
+    scenario.now -= replaced * 1_000_000_000;
+    let mut office = Office::set(&[life[..2].to_vec()], scenario);
+    office.0.now = now;
+    office.0.provider = e2l_tests::Members::of(&office.0.network)
+        .unwrap()
+        .collector(2, "provider")
+        .unwrap();
+    office.record(life[1..].to_vec());
+    let line =
+        |name: &str| json!({ "name": name, "per": "hour", "price": "1", "of": format!("container={name}") });
+    office.agree_to(&hourly(
+        "shop",
+        json!({ "lines": [line("pool-1"), line("acme")] }),
+    ));
+    assert_eq!(
+        column(&office.statement("draft --month 2026-11")["lines"], "quantity"),
+        ["96", "144"]
+    );
 }

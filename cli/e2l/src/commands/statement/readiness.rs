@@ -57,6 +57,12 @@ pub async fn check(
             format!("issue one statement with --until {from}, and then the next"),
         )?;
     }
+    for (correction, buyer) in pricing.corrections_of_other_buyers() {
+        session.warn(&format!(
+            "the correction of statement {}, {} {}, is for the time of another buyer, {}: offset it with --add, and settle it with them",
+            correction.statement, correction.amount, statement.currency, sanitise(&buyer.name)
+        ));
+    }
     // These pages prove nothing that the statement says, so they stay out of its file.
     let with_quiet = live_reader(session)?
         .of(&record.name)

@@ -106,7 +106,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
 /// Prints the runs that one line of a statement bills.
 pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     if parts.is_empty() && session.format() == Format::Table {
-        session.note("no run adds to this line; a monthly fee is billed by the part of the month");
+        session.note("no run adds to this line: it is a monthly fee, selects no run, or counts limits that are unknown");
         return Ok(());
     }
     let (title, noun) = match parts.iter().all(|part| part.basis.is_limits()) {

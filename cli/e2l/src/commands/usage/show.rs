@@ -121,7 +121,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         });
     }
     if shows_limits && lines.iter().any(is_unlimited) {
-        session.note("* a container without a limit counts as its whole host");
+        session.note("* a container without a known limit counts as its whole host, if that size is known");
     }
     explain(session, &lines);
     Ok(())

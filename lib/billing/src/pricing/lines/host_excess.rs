@@ -10,7 +10,7 @@ use crate::tariff::terms::PricedLine;
 use billing_terms::Bills;
 use e2l_usage::{HostCap, Interval, Meter, Recorder, merged};
 use num_bigint::{BigInt, Sign};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The fraction that is cut off at one moment is counted in parts of this size, when it is divided among runs.
 const PARTS: u64 = 1_000_000_000_000_000_000;
@@ -23,8 +23,8 @@ type RunKey = ((u64, u32), i64, Option<usize>);
 struct Tenant<'a> {
     usage: &'a ContainerUsage<'a>,
     time: Interval,
-    /// Whether the line itself bills it, and not only another line of the same meter.
-    is_billed: bool,
+    /// The line by whose terms it is measured: the line in question if that bills it, or else the first that does.
+    line: &'a PricedLine,
 }
 
 /// An interval in which a container's lowest and highest amount are constant.
@@ -48,7 +48,8 @@ pub struct HostExcess {
 impl HostExcess {
     /// Computes the excess of a line within a scope.
     pub fn of(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> Self {
-        let scale = priced.measure.paused.denom();
+        let scales = BTreeSet::from_iter(scope.terms.lines.iter().map(|line| line.measure.paused.denom()));
+        let scale = &scales.into_iter().product::<BigInt>();
         let mut excess = Self {
             ends: Default::default(),
             runs: BTreeMap::new(),
@@ -60,7 +61,7 @@ impl HostExcess {
         let billed_end = usize::from(scope.terms.tariff.bills == Bills::Highest);
         for tenants in tenants(scope, priced, book).values().filter(|all| all.len() > 1) {
             for (time, size) in sizes(tenants, scope.time, meter) {
-                let loads = loads(tenants, VersionScope { time, ..scope }, priced);
+                let loads = loads(tenants, VersionScope { time, ..scope }, priced, scale);
                 for end in 0..2 {
                     let cut = Cut::of(&loads, end, &size.into(), scale);
                     if end == billed_end {
@@ -107,8 +108,8 @@ impl HostExcess {
 
 /// Returns the containers that any line bills for the meter of `priced`, by host.
 fn tenants<'a>(
-    scope: VersionScope<'_>,
-    priced: &PricedLine,
+    scope: VersionScope<'a>,
+    priced: &'a PricedLine,
     book: &'a UsageBook<'a>,
 ) -> BTreeMap<&'a Recorder, Vec<Tenant<'a>>> {
     let lines = scope.terms.lines.iter();
@@ -116,31 +117,21 @@ fn tenants<'a>(
         lines.filter(|line| line.measure.meter() == priced.measure.meter() && line.of != priced.of),
     );
     let mut hosts = BTreeMap::<_, Vec<_>>::new();
-    for usage in book
-        .recorded_for(scope)
-        .iter()
-        .filter(|usage| usage.is_near(scope, priced))
-    {
-        let own = book.billed(usage, scope, priced);
-        let shared = merged(
-            others
-                .iter()
-                .flat_map(|line| book.billed(usage, scope, line))
-                .collect(),
-        );
-        let shared = shared.iter().flat_map(|time| time.without(&own));
-        let times = own
+    for usage in book.recorded_for(scope) {
+        let mut taken = Vec::new();
+        for &line in [priced]
             .iter()
-            .map(|time| (*time, true))
-            .chain(shared.map(|time| (time, false)));
-        let tenants = hosts
-            .entry(book.hosts.of_collector(&usage.container.recorder))
-            .or_default();
-        tenants.extend(times.map(|(time, is_billed)| Tenant {
-            usage,
-            time,
-            is_billed,
-        }));
+            .chain(&others)
+            .filter(|line| usage.is_near(scope, line))
+        {
+            let billed = book.billed(usage, scope, line);
+            let times = billed.iter().flat_map(|time| time.without(&taken));
+            let tenants = hosts
+                .entry(book.hosts.of_collector(&usage.container.recorder))
+                .or_default();
+            tenants.extend(times.map(|time| Tenant { usage, time, line }));
+            taken = merged([taken, billed].concat());
+        }
     }
     hosts
 }
@@ -163,16 +154,18 @@ fn sizes(tenants: &[Tenant<'_>], time: Interval, meter: Meter) -> Vec<(Interval,
     sized.collect()
 }
 
-/// Measures all tenants within `scope` as the line `priced` does.
-fn loads(tenants: &[Tenant<'_>], scope: VersionScope<'_>, priced: &PricedLine) -> Vec<Load> {
+/// Measures all tenants within `scope`, in multiples of `scale`. `priced` is the line in question.
+fn loads(tenants: &[Tenant<'_>], scope: VersionScope<'_>, priced: &PricedLine, scale: &BigInt) -> Vec<Load> {
     let mut loads = Vec::new();
     for tenant in tenants {
         let Some(time) = tenant.time.common(scope.time) else {
             continue;
         };
-        let usage = tenant.usage;
-        let spans = usage.spans(VersionScope { time, ..scope }, priced);
-        for (span, [least, most]) in priced.measure.amounts(&usage.life, usage.watch, spans) {
+        let (usage, measure) = (tenant.usage, &tenant.line.measure);
+        let spans = usage.spans(VersionScope { time, ..scope }, tenant.line);
+        let factor = scale / measure.paused.denom();
+        for (span, amounts) in measure.amounts(&usage.life, usage.watch, spans) {
+            let [least, most] = amounts.map(|amount| amount * &factor);
             // Another collector reports a larger host, so this one's size does not bound the highest amount.
             let most = if usage.life.cap == HostCap::Both {
                 most
@@ -182,9 +175,11 @@ fn loads(tenants: &[Tenant<'_>], scope: VersionScope<'_>, priced: &PricedLine) -
             loads.push(Load {
                 time: span.time,
                 amounts: [least, most],
-                run: tenant
-                    .is_billed
-                    .then_some((usage.container.begun(), tenant.time.from, span.run)),
+                run: std::ptr::eq(tenant.line, priced).then_some((
+                    usage.container.begun(),
+                    tenant.time.from,
+                    span.run,
+                )),
             });
         }
     }
