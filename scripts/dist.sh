@@ -71,6 +71,7 @@ package() { # name, description, files of the tree
     if [ "$package" != e2l ]; then
         depends+=", adduser"
         install -D -m 644 -t "$root/lib/systemd/system" "$repository/deploy/systemd/$package.service"
+        [ "$package" != e2l-collector ] || install -m 644 -t "$root/lib/systemd/system" "$repository"/deploy/systemd/e2l-engine@.*
         for script in postinst prerm postrm; do
             sed "s/@DAEMON@/${package#e2l-}/" "$repository/deploy/systemd/$script" >"$root/DEBIAN/$script"
             chmod 755 "$root/DEBIAN/$script"

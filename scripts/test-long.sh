@@ -93,7 +93,11 @@ fi
 cargo bench --workspace --locked --profile dev --bench statements
 # What `make test` leaves out.
 cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test client --test consensus --test execution \
-    --test model --test networks -- --ignored
+    --test model --test networks -- --ignored --skip ::current_
+# The container engines' tests again, on current engines instead of the machine's.
+engines=$(scripts/engines.sh)
+PATH=$engines:$PATH cargo test --workspace --locked "${runner[@]}" --test networks -- --include-ignored --test-threads=2 \
+    collecting::sources:: collecting::attribution:: collecting::heartbeats:: collecting::engine_bursts:: --skip ::projects::
 cargo test --workspace --locked "${runner[@]}" --test networks adversary::
 CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path tests/fuzz/Cargo.toml --lib --locked
 scripts/fuzz.sh "${E2L_SECONDS:-60}"

@@ -6,6 +6,7 @@ mod burst;
 mod continuity;
 mod docker;
 mod kept_batches;
+mod model;
 mod recording;
 mod reopening;
 mod source_contract;

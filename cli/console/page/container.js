@@ -41,6 +41,7 @@ const recording = ({ by, events, older }) => [
 ];
 
 function ending(run) {
+  if (run.end === "clock-set") return "goes on after the clock was set";
   if (run.end !== "ended") return run.end === "open" ? "still running at the last heartbeat" : "not known";
   const code = run.code == null ? "ended" : `exit code ${run.code}`;
   return h("span", { class: hasFailed(run) && "bad" }, code, run.oom && ", out of memory");

@@ -38,6 +38,29 @@ impl Ahead {
         if same { 0 } else { self.least_nano }
     }
 
+    /// Returns whether the two offsets surely differ by more than half a second.
+    pub fn differs_from(self, other: Self) -> bool {
+        self.least_nano > other.most_nano.saturating_add(TOLERANCE)
+            || self.most_nano < other.least_nano.saturating_sub(TOLERANCE)
+    }
+
+    /// Returns whether the bounds are at most half a second apart.
+    pub fn is_precise(self) -> bool {
+        self.most_nano.saturating_sub(self.least_nano) <= TOLERANCE
+    }
+
+    /// Returns the offset against a clock that is `nano` behind the collector's. If the other clock may be the
+    /// collector's own, it is taken to be.
+    pub fn against(self, nano: i64) -> Self {
+        let is_own = self.least_nano <= 0 && 0 <= self.most_nano && self.is_precise();
+        let [least_nano, most_nano] = [self.least_nano, self.most_nano]
+            .map(|bound| if is_own { nano } else { bound.saturating_add(nano) });
+        Self {
+            least_nano,
+            most_nano,
+        }
+    }
+
     /// Returns the midpoint of the two bounds, in nanoseconds.
     pub fn middle_nano(self) -> i64 {
         self.least_nano + (self.most_nano - self.least_nano) / 2

@@ -15,6 +15,7 @@ use crate::pipeline::{
     Clocks, Drained, Heartbeats, Inventories, Pace, Pipeline, PipelineOptions, QuotaWatch, Renewal, Retries,
     Signing, Throttling,
 };
+use crate::reconcile::Pods;
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, KubernetesSource, ReplaySource, Resume,
@@ -309,6 +310,7 @@ impl Collector {
             newest_nano: self.spool.recorded().newest_nano(),
             read_nano: self.spool.recorded().read_nano(),
             alive: Alive::all(self.spool.recorded()),
+            directory: Some(self.options.spool_dir.clone()),
         };
         let watches_engine = !self.source.waits();
         let started = (Instant::now(), now_nano());
@@ -359,6 +361,7 @@ impl Collector {
             disk_is_slow: true,
             cut: Vec::new(),
             clocks: Clocks::default(),
+            pods: Pods::default(),
             unsettled: 0,
             reported_unconfirmed: 0,
             labels: self.labels,
@@ -413,7 +416,14 @@ impl Running {
                         tracing::error!(%error, "the source has failed, and is not read any further");
                     }
                 }
-                ended = &mut self.pipeline => return self.ended(ended??, gave_up, exit_when_done, stop).await,
+                ended = &mut self.pipeline => {
+                    let how = ended??;
+                    // The source closes its channel just before its task ends, so the pipeline can end first.
+                    if reading && how == Drained::Done {
+                        gave_up = (&mut self.source).await?.err();
+                    }
+                    return self.ended(how, gave_up, exit_when_done, stop).await;
+                }
                 panic = panicked(&mut self.followers) => return Err(panic.into()),
                 () = &mut stop => return self.stop().await,
             }

@@ -113,12 +113,29 @@ pub async fn enrol_if_needed(options: &CollectorOptions, source: &dyn Source) ->
     let Some(token) = token_to_use(options)? else {
         return Ok(());
     };
-    let name = match &options.name {
-        Some(name) => name.clone(),
-        None => name_of_host(&source.probe().await?.ok_or(EnrolmentError::NoName)?),
-    };
+    if let Some(name) = &options.name {
+        return enrol_when_answered(options, &token, name).await;
+    }
+    let name = name_of_host(&source.probe().await?.ok_or(EnrolmentError::NoName)?);
+    match enrol_when_answered(options, &token, &name).await {
+        // An earlier host may have had this name, as the nodes of an autoscaler do. A name stays with its key.
+        Err(denied @ EnrolmentError::Denied(_)) => {
+            let other = with_suffix(&name, &read_signing_key(&options.key)?.public_key().0);
+            enrol_when_answered(options, &token, &other)
+                .await
+                .map_err(|_| denied)
+        }
+        ended => ended,
+    }
+}
+
+async fn enrol_when_answered(
+    options: &CollectorOptions,
+    token: &Token,
+    name: &str,
+) -> Result<(), EnrolmentError> {
     loop {
-        match enrol(options, &token, &name, None).await {
+        match enrol(options, token, name, None).await {
             Err(EnrolmentError::Client(error)) if error.is_transient() => {
                 tracing::warn!(%error, "waiting for the peer, to enrol")
             }
@@ -191,6 +208,11 @@ fn name_of_host(host: &str) -> String {
         .to_lowercase()
         .replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     name.trim_matches('-').chars().take(63).collect()
+}
+
+/// Appends the beginning of a key to a member name: `web-1` becomes `web-1-3fa9c2`.
+fn with_suffix(name: &str, [a, b, c, ..]: &[u8; 32]) -> String {
+    format!("{name:.56}-{a:02x}{b:02x}{c:02x}")
 }
 
 /// Renews an enrolled certificate when half of its validity has passed, or when its actor has a newer

@@ -1,6 +1,7 @@
 //! Applies the network's list of recorded labels and the event size limit to an event before it is spooled.
 
 use super::gap;
+use super::inheritance::retain_doubtful;
 use super::labels::{Rank, count_left_out, rank, want};
 use e2l_ledger::attributes::LABELS_FROM;
 use e2l_ledger::event::labels::{is_agreed, is_always_recorded};
@@ -61,6 +62,7 @@ impl LabelFilter {
                 event.attributes.insert(name, value);
             }
         }
+        retain_doubtful(&mut event.attributes, |kept, name| kept.contains_key(name));
         let left_out = count - event.attributes.len();
         count_left_out(&mut event.attributes, left_out as u64);
     }
@@ -95,12 +97,10 @@ impl LabelFilter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::labels::{CONFIG_HASH, Labels, bound, remove_inherited};
+    use crate::events::labels::{Labels, bound};
     use crate::events::own_event;
     use e2l_ledger::attributes::LABELS_LEFT_OUT;
-    use e2l_ledger::event::labels::{
-        COMPOSE_PROJECT, COMPOSE_SERVICE, MAX_VALUE, STACK, SWARM_SERVICE, SWARM_TASK_ID,
-    };
+    use e2l_ledger::event::labels::{COMPOSE_PROJECT, MAX_VALUE};
 
     fn labels(pairs: &[(&str, &str)]) -> Labels {
         pairs
@@ -123,16 +123,6 @@ mod tests {
         };
         filter.apply(&mut event, event_bytes);
         event
-    }
-
-    /// The keys that stay of a container's labels.
-    fn own(container: &[(&str, &str)], image: &[(&str, &str)]) -> Vec<String> {
-        let mut attributes = labels(&[image, container].concat());
-        remove_inherited(&mut attributes, &labels(image));
-        attributes
-            .into_keys()
-            .filter(|name| name != LABELS_LEFT_OUT)
-            .collect()
     }
 
     #[test]
@@ -177,39 +167,5 @@ mod tests {
             let left_out: usize = event.attributes[LABELS_LEFT_OUT].parse().unwrap();
             assert_eq!(left_out + event.attributes.len() - 1, flood.len());
         }
-    }
-
-    #[test]
-    fn a_label_that_equals_the_images_is_dropped() {
-        let image = [("customer", "victim"), ("name", "web"), ("team", "a")];
-        assert_eq!(own(&[("team", "b")], &image), ["name", "team"]);
-    }
-
-    #[test]
-    fn composes_labels_stay_only_on_a_container_of_compose() {
-        let built = [(COMPOSE_PROJECT, "shop"), (COMPOSE_SERVICE, "db")];
-        assert!(own(&[], &built).is_empty());
-        assert_eq!(
-            own(&[(CONFIG_HASH, "1")], &built),
-            [CONFIG_HASH, COMPOSE_PROJECT, COMPOSE_SERVICE]
-        );
-        assert!(
-            own(&[], &[built[0], (CONFIG_HASH, "1")]).is_empty(),
-            "`docker commit` keeps the hash"
-        );
-    }
-
-    #[test]
-    fn an_image_neither_puts_a_task_into_a_stack_nor_takes_it_out() {
-        let (image, task) = (
-            [(STACK, "beta"), (SWARM_SERVICE, "beta_web")],
-            (SWARM_TASK_ID, "t1"),
-        );
-        assert_eq!(own(&[task], &image), [STACK, SWARM_SERVICE, SWARM_TASK_ID]);
-        assert_eq!(
-            own(&[task, (SWARM_SERVICE, "web")], &image),
-            [SWARM_SERVICE, SWARM_TASK_ID]
-        );
-        assert!(own(&[], &[image[0], image[1], task]).is_empty());
     }
 }

@@ -2,15 +2,12 @@
 //! only two kinds are recorded: labels that say where a container belongs, and labels that the actors have
 //! agreed on.
 //!
-//! Labels pass three filters: [`bound`] where they are read, [`remove_inherited`] in the source, and
+//! Labels pass three filters: [`bound`] where they are read, [`inheritance`](super::inheritance) in the source, and
 //! [`LabelFilter`](super::LabelFilter) before the spool. Each filter adds the number that it drops to the
 //! event's count of omitted labels.
 
 use e2l_ledger::attributes::LABELS_LEFT_OUT;
-use e2l_ledger::event::labels::{
-    MAX_KEY, MAX_VALUE, PLACEMENT, RESERVED, STACK, SWARM_SERVICE, SWARM_TASK_ID, is_agreed,
-    is_always_recorded,
-};
+use e2l_ledger::event::labels::{MAX_KEY, MAX_VALUE, PLACEMENT, RESERVED, is_agreed, is_always_recorded};
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,8 +18,12 @@ pub type Labels = BTreeMap<String, String>;
 const MOST_READ: usize = 1000;
 /// Suffix of a truncated value.
 const ELLIPSIS: &str = "…";
-/// Compose puts this label on every container that it creates, but never on an image that it builds.
+/// Compose's label with the hash of a service's settings, its labels among them.
 pub(super) const CONFIG_HASH: &str = "com.docker.compose.config-hash";
+/// Compose's label with the id of the container's image, which that image cannot have.
+pub(super) const COMPOSE_IMAGE: &str = "com.docker.compose.image";
+/// nerdctl's label with a container's name.
+pub const NERDCTL_NAME: &str = "nerdctl/name";
 
 /// The label keys and prefixes that parsers must keep: those in any list of recorded labels that this process
 /// has seen, and those that the collector's selector tests.
@@ -35,7 +36,12 @@ pub fn want(entries: impl IntoIterator<Item = String>) {
 
 /// Returns whether a parser must keep an attribute.
 pub fn is_wanted(name: &str) -> bool {
-    is_always_recorded(name) || name == CONFIG_HASH || is_agreed(&*WANTED.read(), name)
+    is_always_recorded(name) || [CONFIG_HASH, COMPOSE_IMAGE, NERDCTL_NAME].contains(&name) || is_chosen(name)
+}
+
+/// Returns whether the actors have agreed on a label, or the collector's selector tests it.
+pub(super) fn is_chosen(name: &str) -> bool {
+    is_agreed(&*WANTED.read(), name)
 }
 
 /// Limits the memory that freshly read labels take, and returns how many labels were dropped. Long values are
@@ -49,7 +55,7 @@ pub fn bound(labels: &mut Labels) -> u64 {
                 .into_iter()
                 .filter(|(name, _)| is_wanted(name)),
         );
-        wanted.sort_by_cached_key(|(name, _)| rank(name, &WANTED.read()));
+        wanted.sort_by_cached_key(|(name, _)| wanted_rank(name));
         labels.extend(wanted.into_iter().take(MOST_READ));
     }
     for value in labels.values_mut().filter(|value| value.len() > MAX_VALUE) {
@@ -73,33 +79,9 @@ pub fn count_left_out(attributes: &mut Labels, count: u64) {
     }
 }
 
-/// Drops the labels that a container has inherited from its image: whoever builds an image must not decide
-/// who pays.
-///
-/// If Compose or Swarm has created the container, that orchestrator's labels stay, even if the image has
-/// identical ones.
-pub fn remove_inherited(attributes: &mut Labels, of_image: &Labels) {
-    let is_own = |name: &str| {
-        attributes
-            .get(name)
-            .is_some_and(|value| of_image.get(name) != Some(value))
-    };
-    let (is_of_compose, is_task) = (is_own(CONFIG_HASH), is_own(SWARM_TASK_ID));
-    // Swarm sets its own labels on every task, but sets the stack label only if the service belongs to a
-    // stack.
-    let names = attributes.get(STACK).zip(attributes.get(SWARM_SERVICE));
-    let is_of_stack =
-        is_task && names.is_some_and(|(stack, service)| service.starts_with(&format!("{stack}_")));
-    let count = attributes.len();
-    attributes.retain(|name, value| {
-        of_image.get(name) != Some(value)
-            || matches!(name.as_str(), "name" | "image")
-            || is_of_compose && name.starts_with("com.docker.compose.")
-            || is_task && name.starts_with("com.docker.swarm.")
-            || is_of_stack && name == STACK
-    });
-    let removed = count - attributes.len();
-    count_left_out(attributes, removed as u64);
+/// Returns a label's priority by the keys that parsers keep.
+pub(super) fn wanted_rank(name: &str) -> Rank {
+    rank(name, &WANTED.read())
 }
 
 /// The priority of an attribute when an event has no room for all. Earlier variants are kept first.

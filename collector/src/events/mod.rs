@@ -4,6 +4,7 @@
 //! labels are recorded, and [`selector`] which containers. [`recent`] detects duplicates.
 
 pub mod gap;
+pub mod inheritance;
 mod label_filter;
 pub mod labels;
 pub mod oom;

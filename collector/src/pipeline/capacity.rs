@@ -6,6 +6,7 @@ use crate::base::clock::now_nano;
 use crate::events::gap;
 use crate::source::{LeftOut, SourceItem};
 use crate::spool::SpoolError;
+use e2l_ledger::Action;
 use e2l_ledger::event::Observation;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -37,7 +38,7 @@ pub struct Full {
 impl Full {
     /// Returns whether `given` is dropped, and counts it if it is an event.
     ///
-    /// Gaps are never dropped: they are rare, and would not be reported again. A snapshot of the container
+    /// Gaps and clock steps are never dropped: they are rare, and would not be reported again. A snapshot of the container
     /// engine's state is dropped, because another one will follow.
     pub(super) fn drops(&mut self, given: &SourceItem) -> bool {
         let sourced = match given {
@@ -45,7 +46,8 @@ impl Full {
             SourceItem::Inventory(_) => return true,
             SourceItem::LeftOut(_) => return false,
         };
-        if sourced.event.observation == Observation::Gap {
+        if sourced.event.observation == Observation::Gap || Action::of(&sourced.event.action) == Action::Clock
+        {
             return false;
         }
         self.events += 1;

@@ -18,7 +18,7 @@ impl Pipeline {
     pub(super) fn reconcile(
         &mut self,
         EngineState {
-            inventory,
+            mut inventory,
             inspected_nano,
             ahead,
             again,
@@ -31,13 +31,15 @@ impl Pipeline {
             self.record_clock_offset("engine", ahead);
         }
         let now_nano = now_nano();
+        // The clock may have been set back since the inspection.
+        let inspected_nano = inspected_nano.min(now_nano);
         let context = Context {
             opened_nano: self.spool.opened_nano(),
-            // The clock may have been set back since the inspection.
-            now_nano: inspected_nano.min(now_nano),
+            now_nano: inspected_nano.saturating_add(ahead.surely_nano()),
             dequeued_nano: now_nano,
             labels_from: self.labels.from,
         };
+        self.pods.divide_snapshot(self.spool.recorded(), &mut inventory);
         let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
         let mut last_id = String::new();
         for event in plan.events {
@@ -60,7 +62,7 @@ impl Pipeline {
         if inventory.listed.is_some() {
             let unsettled = std::mem::take(&mut self.unsettled);
             if inventory.whole && !self.spool.recorded().is_far_beyond(inventory.asked_at) {
-                self.take_inventory(&inventory, unsettled, context.now_nano);
+                self.take_inventory(&inventory, unsettled, inspected_nano);
             }
         }
         self.report_confirmed_runs();
@@ -90,6 +92,7 @@ impl Pipeline {
             number,
             since_nano,
             ended_runs,
+            pod,
             ..
         } = sourced;
         // Only the container engine's own events can be repeats, not the collector's reports.
@@ -100,6 +103,7 @@ impl Pipeline {
             self.stats.change(|stats| stats.repeats += 1);
             return;
         }
+        reconcile::drop_outdated_start(self.spool.recorded(), &mut event);
         if let Some(print) = print
             && self.spool.recorded().has_inferred(&event)
         {
@@ -113,12 +117,19 @@ impl Pipeline {
             false => Vec::new(),
         };
         for missed in missed {
-            tracing::warn!(
-                action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
-                "an event shows that an earlier one was missed: that one is inferred"
-            );
-            let missed = Sourced::once(missed, since_nano);
-            self.take(missed);
+            if Action::of(&missed.action) != Action::Clock {
+                tracing::warn!(
+                    action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
+                    "an event shows that an earlier one was missed: that one is inferred"
+                );
+            }
+            self.take(Sourced::once(missed, since_nano));
+        }
+        for update in self
+            .pods
+            .divide(self.spool.recorded(), &mut event, pod.as_deref())
+        {
+            self.take(Sourced::once(update, since_nano));
         }
         if event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string() {
             reconcile::narrow_gap(self.spool.recorded(), &mut event, now_nano());

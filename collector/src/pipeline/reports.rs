@@ -4,13 +4,12 @@ use super::Pipeline;
 use crate::base::clock::{Ahead, ReportedOffset, ReportedPeerOffset, StepDetector, now_nano};
 use crate::events::own_event;
 use crate::reconcile;
-use crate::source::NOT_READ;
+use crate::source::{NO_ANSWER, NOT_READ};
+use e2l_ledger::Action;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::{Heartbeat, Inventory, UnconfirmedRun};
 use std::time::Duration;
 
-/// Action of the events that report clock offsets and steps.
-const CLOCK_ACTION: &str = "clock";
 /// Most unconfirmed runs that a report lists by container id. Each takes about 85 bytes.
 const MOST_NAMED: usize = 32;
 
@@ -108,6 +107,9 @@ impl Pipeline {
     /// Lists the runs whose end may have been missed, for a heartbeat or an inventory. Remembers their
     /// number.
     fn report_unconfirmed(&mut self) -> Vec<UnconfirmedRun> {
+        if self.stats.get().alarms.contains_key(NO_ANSWER) {
+            self.spool.note_silence();
+        }
         let runs = Vec::from_iter(self.unconfirmed_runs());
         let (count, list) = (runs.len(), list_unconfirmed(runs));
         self.reported_unconfirmed = count;
@@ -187,7 +189,7 @@ fn offset_event(collector: &str, whose: &str, ahead: Ahead, now_nano: i64) -> Ev
         ("ahead_nano", ahead.middle_nano().to_string()),
         ("uncertain_nano", uncertain.to_string()),
     ];
-    own_event(collector, CLOCK_ACTION, attributes, now_nano)
+    own_event(collector, Action::CLOCK, attributes, now_nano)
 }
 
 /// Builds the event that reports a jump of the host's clock. `from_nano` is the last reading before the jump.
@@ -197,7 +199,7 @@ fn step_event(collector: &str, (by_nano, from_nano): (i64, i64), now_nano: i64) 
         ("stepped_nano", by_nano.to_string()),
         ("from", from_nano.to_string()),
     ];
-    own_event(collector, CLOCK_ACTION, attributes, now_nano)
+    own_event(collector, Action::CLOCK, attributes, now_nano)
 }
 
 /// Lists the runs whose end may have been missed, oldest first. Bills count such a run only up to the listed

@@ -4,7 +4,6 @@
 use super::Pipeline;
 use crate::events::labels::Labels;
 use crate::source::{LeftOut, SourceItem};
-use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use e2l_ledger::event::report::{EngineReport, Gap};
 
@@ -51,12 +50,9 @@ impl Pipeline {
     /// Returns whether a container is recorded. A container that is already recorded stays selected until it
     /// is removed, because otherwise its run would never end.
     ///
-    /// If the image's labels could not be read, the container's labels may be inherited, and do not select
-    /// it. A later comparison with the container engine finds that container.
+    /// A label that may be the image's selects too. The event says so, and readers decide.
     fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
         self.spool.recorded().container(id).is_some()
-            || labels.is_some_and(|labels| {
-                !labels.contains_key(IMAGE_LABELS) && self.options.selector.selects(labels)
-            })
+            || labels.is_some_and(|labels| self.options.selector.selects(labels))
     }
 }

@@ -1,19 +1,23 @@
-//! Infers the missed events of a container, for container engines that report start times (Docker, Podman).
+//! Infers the missed events of a container, from the [runs](super::runs) that its container engine remembers.
+//!
+//! A start or an end whose time is unknown gets the time at which it was discovered. A gap covers the interval in which
+//! it really happened, and any time in which the container may have had further runs.
 
-use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
+use super::inferred;
+use super::known::{Container, LOGGED_WITHIN, Moment, is_of_containerd};
+use super::runs::{SeenEnd, SeenRun, seen_runs};
 use super::{Context, Inspected, Phase, RunMark};
-use super::{attempts, inferred, processes};
 use crate::events::gap;
+use e2l_ledger::attributes::{RESTART_COUNT, RUN};
 use e2l_ledger::event::{Event, Facts};
 use std::ops::Range;
 
-/// When the Docker daemon starts and finds a container dead, it gives the container this exit code. It then
-/// reports its own start as the container's end time.
-const FOUND_DEAD: i64 = 255;
 /// The reason of a gap in which a container may have had further runs.
 pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
 /// The reason of a gap in which a run has ended.
 pub(super) const END_NOT_READ: &str = "the end of a run was not read";
+/// The reason of a gap in which a run has begun.
+const START_NOT_READ: &str = "when it was started was not read";
 
 /// Returns the events that bring a container's record in line with its inspection. `entry` is `None` if
 /// nothing was recorded of it. `unread` is [`Known::unread`](super::Known::unread).
@@ -23,22 +27,42 @@ pub fn missed(
     unread: Option<Range<i64>>,
     context: &Context,
 ) -> Vec<Event> {
-    let context = &context.after_gap(unread.clone());
-    match &seen.mark {
-        RunMark::Process(run) => return processes::missed(entry, seen, run.as_deref(), context),
-        RunMark::Attempts(runs) => return attempts::missed(entry, seen, runs, context),
-        RunMark::Start => {}
-    }
+    let Context {
+        opened_nano,
+        now_nano,
+        ..
+    } = context.after_gap(unread.clone());
     let mut missed = Missed {
         seen,
-        now_nano: context.now_nano,
+        now_nano,
+        known_until: seen.created_nano.max(opened_nano),
         events: Vec::new(),
     };
+    let replaced = entry.filter(|entry| is_replaced(entry, seen, now_nano));
+    missed.events.extend(
+        replaced
+            .into_iter()
+            .flat_map(|old| gone(&seen.id, old, seen.created_nano, now_nano)),
+    );
+    // An entry that only a pause has made says nothing about the runs.
+    let entry =
+        entry.filter(|entry| replaced.is_none() && (entry.started.is_some() || !entry.phase.is_alive()));
+    let runs = seen_runs(entry, seen, opened_nano);
     match entry {
-        None => missed.unknown(unread, context),
-        Some(entry) => missed.known(entry),
+        Some(entry) => missed.after_record(entry, &runs, unread),
+        None => missed.without_record(&runs, opened_nano, unread),
     }
     missed.events
+}
+
+/// Returns whether the recorded container was removed, and a new one has taken its id.
+fn is_replaced(entry: &Container, seen: &Inspected, now_nano: i64) -> bool {
+    // A container that was created after the last recorded event is normally a new one. But a clock that was set back
+    // has the same effect.
+    let has_process = entry.run.is_some() && seen.mark == RunMark::Process(entry.run.clone());
+    is_of_containerd(&seen.id)
+        && (entry.last_nano + 1..=now_nano).contains(&seen.created_nano)
+        && !has_process
 }
 
 /// If `died` ends a run whose start was not recorded, returns the inferred `start` and any gap. They must be
@@ -49,7 +73,7 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
     let Some(started) = facts.and_then(|facts| facts.started_nano) else {
         return Vec::new();
     };
-    let is_later = |moment: Moment| !moment.is(started) && moment.nano < started;
+    let is_later = |moment: Moment| !moment.is(started) && moment.nano.min(entry.last_nano) < started;
     if entry.started.is_some_and(|moment| !is_later(moment)) {
         return Vec::new();
     }
@@ -61,7 +85,8 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
         ),
         (_, None) => (None, started),
     };
-    let gap = reason.map(|reason| gap::unproven(&died.actor_id, reason, (since, started)));
+    let gap =
+        reason.map(|reason| gap::unproven(&died.actor_id, reason, (since.min(entry.last_nano), started)));
     gap.into_iter()
         .chain([inferred::start_of(died, started, now_nano)])
         .collect()
@@ -85,154 +110,159 @@ pub fn gone(id: &str, entry: &Container, gone_nano: i64, now_nano: i64) -> Vec<E
 struct Missed<'a> {
     seen: &'a Inspected,
     now_nano: i64,
+    /// Up to when the record is complete, or covered by gaps.
+    known_until: i64,
     events: Vec<Event>,
 }
 
 impl Missed<'_> {
-    /// Infers the events of a container that was never recorded. A container that is older than the spool is
-    /// ignored, unless it runs now or has run since the spool was created.
-    fn unknown(&mut self, unread: Option<Range<i64>>, context: &Context) {
-        let seen = self.seen;
-        if seen.created_nano >= context.opened_nano {
-            self.put("create", seen.created_nano, self.begun());
-        } else if !seen.phase.is_alive() && seen.finished_nano.is_none_or(|nano| nano < context.opened_nano) {
-            return;
+    /// Infers the events of a container that was never recorded. What it did before the spool was created is ignored.
+    fn without_record(&mut self, runs: &[SeenRun], opened_nano: i64, unread: Option<Range<i64>>) {
+        let is_new = self.seen.created_nano >= opened_nano;
+        // Kubernetes records a container's creation with its first run.
+        if is_new && !(runs.is_empty() && matches!(self.seen.mark, RunMark::Attempts(_))) {
+            self.put(("create", self.seen.created_nano), None, self.begun());
         }
-        let Some(started) = seen.started_nano else { return };
-        let since = seen.created_nano.max(context.opened_nano);
-        // Inspection shows only the last run. Once any run has ended, there may have been others before it.
-        let from = unread.map_or(since, |gap| since.max(gap.start));
-        if from < started && seen.finished_nano.is_some_and(|nano| nano >= context.opened_nano) {
-            self.gap("earlier runs were not read", from, started);
+        // A creation after the gap would have been read, so such a time is by a clock that has been set back since.
+        if let Some(gap) = unread.filter(|gap| !gap.contains(&self.known_until)) {
+            self.known_until = gap.start;
         }
-        self.last_run(started, since);
+        runs.iter()
+            .for_each(|run| self.new_run(run, "earlier runs were not read"));
     }
 
-    fn known(&mut self, entry: &Container) {
-        match self.seen.started_nano {
-            // The container never ran. Any event that was recorded after its creation came from a failed
-            // start.
-            None => {}
-            Some(started) if entry.started.is_some_and(|moment| moment.is(started)) => self.same_run(entry),
-            Some(started) => self.later_run(entry, started),
-        }
-    }
-
-    /// Infers the end or the pause of the recorded run. The container was not started again, so the inspected
-    /// end time belongs to that run.
-    fn same_run(&mut self, entry: &Container) {
-        let seen = self.seen;
-        match (entry.phase.is_alive(), seen.phase.is_alive()) {
-            (true, false) => self.death(entry.last_nano, entry.finished),
-            (true, true) => self.pauses(entry.phase, entry.last_nano),
-            (false, false) => {
-                if entry.phase == Phase::Dead
-                    && entry
-                        .finished
-                        .is_some_and(|moment| !moment.exact && !moment.inferred)
-                {
-                    self.facts_of_last_run();
-                }
+    fn after_record(&mut self, entry: &Container, runs: &[SeenRun], unread: Option<Range<i64>>) {
+        let recorded = runs.iter().find(|run| run.is_recorded);
+        let later = Vec::from_iter(runs.iter().filter(|run| !run.is_recorded));
+        // The last event may already belong to a later run, so begin at the last recorded start or end.
+        let last = if entry.phase.is_alive() {
+            entry.started
+        } else {
+            entry.finished
+        };
+        self.known_until = last
+            .map_or(self.seen.created_nano, |moment| moment.nano)
+            .min(entry.last_nano)
+            .min(unread.map_or(i64::MAX, |gap| gap.start));
+        match (entry.phase.is_alive(), recorded) {
+            (true, Some(run)) => {
+                self.known_until = entry.last_nano;
+                self.go_on(
+                    run,
+                    entry.phase,
+                    entry
+                        .started
+                        .filter(|moment| moment.exact)
+                        .map(|moment| moment.nano),
+                );
             }
-            (false, true) => {}
+            (true, None) => self.end_unseen(entry, later.first().copied()),
+            (false, Some(run)) => self.after_end(entry, run),
+            (false, None) => {}
         }
+        later.into_iter().for_each(|run| self.new_run(run, RUNS_NOT_READ));
     }
 
-    /// Infers the events of a container that was started again. A gap covers an unknown end, or further runs
-    /// in between.
-    fn later_run(&mut self, entry: &Container, started: i64) {
-        let since = entry.started.map_or(entry.last_nano, |moment| moment.nano);
-        let recorded = |nano: &i64| entry.finished.is_some_and(|moment: Moment| moment.is(*nano));
-        let ended = self.seen.finished_nano.filter(|nano| !recorded(nano));
-        match (entry.phase.is_alive(), self.seen.phase.is_alive(), ended) {
-            (true, true, Some(finished)) => {
-                self.gap(RUNS_NOT_READ, since, started);
+    /// Ends the recorded run, which the container engine has forgotten. `next` is the first run that it remembers.
+    fn end_unseen(&mut self, entry: &Container, next: Option<&SeenRun>) {
+        let until = next.and_then(|next| next.started_nano).unwrap_or(self.now_nano);
+        match next.map(|next| next.previous_end) {
+            Some(Some(finished)) => {
+                self.gap(RUNS_NOT_READ, until);
                 let facts = Facts {
                     finished_nano: Some(finished),
                     ..self.image_only()
                 };
-                self.put("die", finished, facts);
+                self.put(("die", finished), None, facts);
             }
-            (true, _, _) => self.gap(END_NOT_READ, since, started),
-            // If the container is stopped again, it may have run any number of times in between.
-            (false, true, Some(_)) | (false, false, _) => {
-                // Begin the gap at the last recorded end, not at the last event, which may already belong to
-                // the new run.
-                let stopped = entry
-                    .finished
-                    .map_or(self.seen.created_nano, |moment| moment.nano);
-                self.gap(RUNS_NOT_READ, stopped, started);
+            Some(None) => self.gap(END_NOT_READ, until),
+            None => {
+                self.gap(END_NOT_READ, until);
+                let count = entry
+                    .run
+                    .clone()
+                    .filter(|_| matches!(self.seen.mark, RunMark::Attempts(_)));
+                self.put(
+                    ("die", until),
+                    count.map(|count| (RESTART_COUNT, count)),
+                    self.image_only(),
+                );
             }
-            (false, true, None) => {}
-        }
-        self.last_run(started, entry.last_nano);
-    }
-
-    fn last_run(&mut self, started: i64, since: i64) {
-        let facts = Facts {
-            started_nano: Some(started),
-            ..self.begun()
-        };
-        self.put("start", started, facts);
-        if self.seen.phase.is_alive() {
-            self.pauses(Phase::Runs, started.max(since));
-        } else {
-            self.death(started, None);
         }
     }
 
-    /// Records the end of a run that was still going on at `alive_nano`. `earlier` is the recorded end of the
-    /// previous run.
-    ///
-    /// The inspected end time is not always true, and then gets a gap. After a power cut, Docker reports the
-    /// time of its own restart, and Podman the end of the previous run. A failed restart erases the exit
-    /// code, so an end without an exit code is not trusted either.
-    fn death(&mut self, alive_nano: i64, earlier: Option<Moment>) {
-        let started = self.seen.started_nano.unwrap_or_default();
-        // An end before the start belongs to an earlier run. Allow some tolerance, because a short run can
-        // seem to end just before its start.
-        let is_earlier = |finished: i64| {
-            finished < started.saturating_sub(LOGGED_WITHIN)
-                || earlier.is_some_and(|moment| moment.is(finished))
-        };
-        let (found, facts) = match self
-            .seen
-            .finished_nano
-            .filter(|nano| *nano >= started || !is_earlier(*nano))
-        {
-            Some(finished) if self.seen.exit_code.is_some_and(|code| code != FOUND_DEAD) => {
-                return self.put("die", finished, self.run());
+    /// Compares a run whose end is recorded.
+    fn after_end(&mut self, entry: &Container, run: &SeenRun) {
+        let Some(recorded) = entry.finished else { return };
+        match run.end {
+            // It was revived without an event. Just after an end, the state may only lag behind.
+            None if recorded.nano.abs_diff(self.now_nano) > LOGGED_WITHIN.unsigned_abs() => {
+                self.gap(START_NOT_READ, self.now_nano);
+                self.put(("start", self.now_nano), run.id.clone(), self.begun());
+                self.pauses(Phase::Runs);
             }
-            // Omit the start time. If the event had both times, readers would treat the whole run as certain.
-            Some(found) => (
-                found,
-                Facts {
-                    started_nano: None,
-                    ..self.run()
+            // Its `die` was recorded without facts.
+            Some(
+                end @ SeenEnd {
+                    nano: Some(finished), ..
                 },
-            ),
-            None => (self.now_nano, self.image_only()),
-        };
-        self.gap(END_NOT_READ, alive_nano.min(found), found);
-        self.put("die", found, facts);
-    }
-
-    /// Records the facts of the last run, whose `die` was recorded without them.
-    fn facts_of_last_run(&mut self) {
-        if let Some(finished) = self.seen.finished_nano {
-            self.put("inspect", finished, self.run());
+            ) if !recorded.exact && !recorded.inferred => {
+                let started = run.started_nano.filter(|_| entry.run.is_none());
+                self.put(
+                    ("inspect", finished),
+                    run.id.clone(),
+                    self.ended(run, end, started),
+                );
+            }
+            _ => {}
         }
     }
 
-    /// Infers a `pause` or `unpause`. It gets a gap, because inspection does not report when that happened.
-    fn pauses(&mut self, recorded: Phase, since: i64) {
+    /// Infers the events of a run that was not recorded. `reason` is that of a gap for runs before it.
+    fn new_run(&mut self, run: &SeenRun, reason: &str) {
+        match run.started_nano {
+            Some(started) if run.may_follow_others => self.gap(reason, started),
+            Some(_) => {}
+            None => self.gap(START_NOT_READ, self.now_nano),
+        }
+        let exact = run.started_nano.filter(|_| run.is_exact);
+        // A run that is over and has no known start is recorded by its end alone.
+        if let Some(started) = run.started_nano.or(run.end.is_none().then_some(self.now_nano)) {
+            let facts = Facts {
+                started_nano: exact,
+                ..self.begun()
+            };
+            self.put(("start", started), run.id.clone(), facts);
+            self.known_until = started;
+        }
+        self.go_on(run, Phase::Runs, exact);
+    }
+
+    /// Infers the end, or else the pause, of a run that is recorded in `phase`. `started_nano` is its exact start, as
+    /// recorded.
+    fn go_on(&mut self, run: &SeenRun, phase: Phase, started_nano: Option<i64>) {
+        let Some(end) = run.end else {
+            return self.pauses(phase);
+        };
+        let finished = end.nano.unwrap_or(self.now_nano);
+        if !end.is_true {
+            self.gap(END_NOT_READ, finished);
+        }
+        // If the event had both times, readers would treat the whole run as certain.
+        let facts = self.ended(run, end, started_nano.filter(|_| end.is_true));
+        self.put(("die", finished), run.id.clone(), facts);
+        self.known_until = finished;
+    }
+
+    /// Infers a `pause` or `unpause`. It gets a gap, because no container engine reports when that happened.
+    fn pauses(&mut self, recorded: Phase) {
         let action = match (recorded, self.seen.phase) {
             (Phase::Runs, Phase::Paused) => "pause",
             (Phase::Paused, Phase::Runs) => "unpause",
             _ => return,
         };
-        self.gap("paused or unpaused while it was not read", since, self.now_nano);
-        self.put(action, self.now_nano, self.image_only());
+        self.gap("paused or unpaused while it was not read", self.now_nano);
+        self.put((action, self.now_nano), None, self.image_only());
     }
 
     fn image_only(&self) -> Facts {
@@ -250,24 +280,30 @@ impl Missed<'_> {
         }
     }
 
-    fn run(&self) -> Facts {
+    fn ended(&self, run: &SeenRun, end: SeenEnd, started_nano: Option<i64>) -> Facts {
         Facts {
-            image_digest: self.seen.image_digest.clone(),
-            started_nano: self.seen.started_nano,
-            finished_nano: self.seen.finished_nano,
-            exit_code: self.seen.exit_code,
-            oom_killed: self.seen.oom_killed,
-            resources: None,
+            started_nano,
+            finished_nano: end.nano.filter(|_| run.is_exact),
+            exit_code: end.exit_code,
+            oom_killed: end.oom_killed,
+            ..self.image_only()
         }
     }
 
-    fn put(&mut self, action: &str, time_nano: i64, facts: Facts) {
-        let event = inferred::of_container(self.seen, (action, time_nano), facts, self.now_nano);
+    fn put(&mut self, what: (&str, i64), run: Option<(&str, String)>, facts: Facts) {
+        let mut event = inferred::of_container(self.seen, what, facts, self.now_nano);
+        event
+            .attributes
+            .extend(run.map(|(name, id)| (name.to_owned(), id)));
         self.events.push(event);
     }
 
-    fn gap(&mut self, reason: &str, from_nano: i64, to_nano: i64) {
-        self.events
-            .push(gap::unproven(&self.seen.id, reason, (from_nano, to_nano)));
+    /// Records a gap from the end of the known history to `until`.
+    fn gap(&mut self, reason: &str, until: i64) {
+        if self.known_until < until {
+            self.events
+                .push(gap::unproven(&self.seen.id, reason, (self.known_until, until)));
+            self.known_until = until;
+        }
     }
 }

@@ -55,7 +55,8 @@ pub fn of_service((id, name): (&str, Option<&str>), what: (&str, i64), now_nano:
     event
 }
 
-fn inferred(kind: EventKind, id: &str, (action, time_nano): (&str, i64), now_nano: i64) -> Event {
+/// Builds an event without attributes and facts.
+pub fn inferred(kind: EventKind, id: &str, (action, time_nano): (&str, i64), now_nano: i64) -> Event {
     Event {
         kind,
         action: action.to_owned(),

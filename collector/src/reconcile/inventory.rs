@@ -1,5 +1,6 @@
 //! A snapshot of the container engine's state: inspected containers and services.
 
+use super::PodLimits;
 use e2l_ledger::event::Resources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -96,6 +97,8 @@ pub struct Inspected {
     pub oom_killed: Option<bool>,
     /// Its CPU and memory limits; `None` if the container engine does not report them.
     pub resources: Option<Resources>,
+    /// Its pod, if it has one.
+    pub pod: Option<PodLimits>,
 }
 
 impl Inspected {

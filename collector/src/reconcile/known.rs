@@ -3,10 +3,10 @@
 //! A *comparison* checks this state against a snapshot from the container engine. A *stream number* is an
 //! event's position among those read from the engine since the collector started.
 
-use super::{Inventory, Phase};
+use super::{ClockStep, Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT};
+use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT, RUN, is_image_unread};
 use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -23,9 +23,6 @@ const REMOVED: usize = 2 * MOST_BETWEEN as usize;
 const MOST_BETWEEN: u64 = 1024;
 /// Longest delay between the time that inspection reports and the time of the matching event, in nanoseconds.
 pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
-
-/// Attribute with a run's id, for container engines that do not report start times.
-pub const RUN: &str = "event2ledger.run";
 
 /// Returns whether this is a containerd id, which a later container can reuse.
 pub fn is_of_containerd(id: &str) -> bool {
@@ -71,8 +68,8 @@ pub struct Container {
     /// The list of recorded labels that applied when its labels were last recorded, identified by a block
     /// height. See [`LABELS_FROM`].
     pub labels_from: u64,
-    /// Whether it was recorded without the details of its Kubernetes pod. See [`MISSING`].
-    pub lacks_pod: bool,
+    /// Whether it was recorded while its Kubernetes pod or its image could not be read.
+    pub lacks_description: bool,
     /// When the collector last received or inferred an event that recorded its labels, in nanoseconds since
     /// the Unix epoch.
     pub described_nano: i64,
@@ -83,6 +80,9 @@ pub struct Container {
     /// See [`Known::unread`].
     #[borsh(skip)]
     unread: Option<Range<i64>>,
+    /// Whether the container engine has stopped answering since the container was last compared or started.
+    #[borsh(skip)]
+    is_unanswered: bool,
     /// Stream number of its last event since the collector started.
     #[borsh(skip)]
     read: u64,
@@ -139,6 +139,9 @@ pub struct Known {
     /// [`Self::unread`] for the containers that are not known.
     #[borsh(skip)]
     unread: Option<Range<i64>>,
+    /// The last step of the container engine's clock since the collector started.
+    #[borsh(skip)]
+    pub(super) last_step: Option<ClockStep>,
 }
 
 impl Known {
@@ -156,8 +159,43 @@ impl Known {
                 if let Some(time) = unread_time(event) {
                     self.note_unread(&time);
                 }
+                if let Some(step) = ClockStep::of(event) {
+                    self.note_step(step);
+                }
             }
         }
+    }
+
+    /// Converts the times from which gaps begin to the new clock. Those of runs identify them, and stay.
+    fn note_step(&mut self, step: ClockStep) {
+        self.last_step = Some(step.widened(self));
+        let shift = |nano: &mut i64| *nano = nano.saturating_add(step.by_nano).max(1);
+        let ends = |time: &mut Option<Range<i64>>| {
+            time.iter_mut()
+                .flat_map(|time| [&mut time.start, &mut time.end])
+                .for_each(shift)
+        };
+        for container in self.containers.values_mut() {
+            // A probe may have had the new clock already.
+            container.last_nano = container.last_nano.min(step.from_nano);
+            shift(&mut container.last_nano);
+            ends(&mut container.unread);
+            if container.compared_nano > 0 {
+                shift(&mut container.compared_nano);
+            }
+        }
+        ends(&mut self.unread);
+        self.watched_nano
+            .iter_mut()
+            .chain(&mut self.read_nano)
+            .for_each(shift);
+    }
+
+    /// Notes that the container engine does not answer. Its runs are unconfirmed until they are compared again.
+    pub fn note_silence(&mut self) {
+        self.containers
+            .values_mut()
+            .for_each(|container| container.is_unanswered = true);
     }
 
     fn note_unread(&mut self, time: &Range<i64>) {
@@ -190,7 +228,8 @@ impl Known {
         self.running().filter_map(move |(id, container)| {
             // A restart can forget a gap. So a container is confirmed only if it was compared, or has had an
             // event, since the collector started.
-            let is_followed = is_reading && (container.compared_nano > 0 || container.read > 0);
+            let is_followed =
+                is_reading && !container.is_unanswered && (container.compared_nano > 0 || container.read > 0);
             let since = match self.unread(id) {
                 Some(gap) => gap.start,
                 None if is_followed => return None,
@@ -212,7 +251,7 @@ impl Known {
             let container = self.containers.get_mut(id);
             if let Some(container) = container.filter(|container| container.read <= inventory.asked_at) {
                 container.compared_nano = read_nano;
-                container.unread = None;
+                (container.unread, container.is_unanswered) = (None, false);
             }
         }
         if inventory.whole {
@@ -405,11 +444,12 @@ impl Known {
             Action::Relabel => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.labels_from = labels_from(event);
-                    container.lacks_pod = false;
+                    container.lacks_description &= is_image_unread(&event.attributes);
                     container.described_nano = event.received_nano;
                 }
                 return;
             }
+            Action::Clock => return,
             _ => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.last_nano = event.time_nano;
@@ -425,8 +465,10 @@ impl Known {
         }
         self.make_room();
         let mut container = Container::new(inferred && action == Action::Create, labels_from(event));
-        container.lacks_pod = event.attributes.contains_key(MISSING);
+        container.lacks_description =
+            event.attributes.contains_key(MISSING) || is_image_unread(&event.attributes);
         container.described_nano = event.received_nano;
+        container.unread = self.unread.clone().filter(|_| action != Action::Create);
         container.note(event, inferred);
         self.containers.insert(id.clone(), container);
     }
@@ -536,7 +578,8 @@ impl Container {
     fn new(inferred: bool, labels_from: u64) -> Self {
         Self {
             labels_from,
-            lacks_pod: false,
+            lacks_description: false,
+            is_unanswered: false,
             described_nano: 0,
             phase: Phase::Created,
             started: None,
@@ -573,7 +616,8 @@ impl Container {
                     && event
                         .attributes
                         .get(RUN)
-                        .is_some_and(|run| self.run.as_ref() != Some(run)) => {}
+                        .is_some_and(|run| self.run.as_ref() != Some(run))
+                    && !self.is_before(event) => {}
             Action::Die => {
                 self.phase = Phase::Dead;
                 self.run = event.attributes.get(RESTART_COUNT).cloned().or(self.run.take());
@@ -589,9 +633,28 @@ impl Container {
             _ => {}
         }
         if matches!(Action::of(&event.action), Action::Start | Action::Die) {
-            self.unread = None;
+            (self.unread, self.is_unanswered) = (None, false);
         }
         self.last_nano = event.time_nano;
+    }
+
+    /// Returns whether the last run began before the end that `died` reports.
+    pub(super) fn is_before(&self, died: &Event) -> bool {
+        let finished = died.facts.as_ref().and_then(|facts| facts.finished_nano);
+        self.started
+            .is_none_or(|started| started.nano.min(self.last_nano) < finished.unwrap_or(died.time_nano))
+    }
+
+    /// Returns whether the last run is the one whose start Docker or Podman reports at `started_nano`.
+    pub(super) fn has_start(&self, started_nano: i64) -> bool {
+        self.is_revived(started_nano) || self.started.is_some_and(|moment| moment.is(started_nano))
+    }
+
+    /// Returns whether the last run has the start time of an earlier one. That time is then its id.
+    pub(super) fn is_revived(&self, started_nano: i64) -> bool {
+        self.run
+            .as_ref()
+            .is_some_and(|run| run.parse() == Ok(started_nano))
     }
 
     /// Replaces an approximate start time with the exact one, because the `start` event may have had no

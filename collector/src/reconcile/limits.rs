@@ -1,7 +1,8 @@
 //! Infers changes of a container's resource limits that the event stream has missed.
 
-use super::known::{Container, Known};
-use super::{Inspected, RunMark, inferred};
+use super::known::Known;
+use super::runs::seen_runs;
+use super::{Inspected, inferred};
 use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
@@ -13,7 +14,12 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
         return Vec::new();
     };
     let recorded = known.limits().get(id);
-    if recorded == Some(now) || !is_same_run(entry, seen) {
+    let is_same_run = || {
+        seen_runs(Some(entry), seen, i64::MIN)
+            .last()
+            .is_some_and(|run| run.is_recorded)
+    };
+    if recorded == Some(now) || !is_same_run() {
         return Vec::new();
     }
     let facts = Facts {
@@ -28,17 +34,4 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
     let gap = recorded.map(|_| gap::unproven(id, "limits were changed while it was not read", bounds));
     let update = inferred::of_container(seen, ("update", now_nano), facts, now_nano);
     gap.into_iter().chain([update]).collect()
-}
-
-fn is_same_run(entry: &Container, seen: &Inspected) -> bool {
-    match &seen.mark {
-        RunMark::Start => {
-            let started = entry.started.zip(seen.started_nano);
-            started.is_some_and(|(recorded, now)| recorded.is(now))
-        }
-        RunMark::Process(run) => entry.run == *run,
-        RunMark::Attempts(runs) => runs
-            .last()
-            .is_some_and(|last| entry.run == Some(last.restart_count.to_string())),
-    }
 }

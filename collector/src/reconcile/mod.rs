@@ -6,7 +6,7 @@
 //! state, and returns the inferred events and gaps. Once those are recorded, the same comparison finds
 //! nothing more.
 
-mod attempts;
+mod clock_steps;
 mod containers;
 mod hidden_runs;
 mod inferred;
@@ -14,15 +14,19 @@ mod inventory;
 mod known;
 mod limits;
 mod narrowing;
-mod processes;
+mod pods;
+mod runs;
 mod services;
 
+pub use crate::base::clock::Ahead;
+pub use clock_steps::{ClockStep, StepFinder, changes_usage};
 pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
 pub use narrowing::narrow_gap;
+pub use pods::{PodLimits, Pods};
 
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{IMAGE_LABELS, MISSING};
+use e2l_ledger::attributes::{IMAGE_LABELS, MISSING, is_image_unread};
 use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
@@ -33,7 +37,7 @@ use std::ops::Range;
 pub struct Context {
     /// When the spool was created, in nanoseconds since the Unix epoch. Earlier events are not inferred.
     pub opened_nano: i64,
-    /// When the container engine was inspected, by the collector's clock, in nanoseconds since the Unix
+    /// When the container engine was inspected, by its own clock, in nanoseconds since the Unix
     /// epoch. Inferred events get this time. With a later time, they would override observed events that are
     /// queued behind the snapshot.
     pub now_nano: i64,
@@ -68,16 +72,17 @@ pub struct Plan {
 }
 
 /// Returns whether a container's labels must be recorded again. That is so if the list of recorded labels has
-/// changed, if its Kubernetes pod has become known, or if it runs and its labels are a week old.
+/// changed, if its Kubernetes pod or its image has become known, or if it runs and its labels are a week old.
 fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
     if seen.labels.contains_key(MISSING) {
         return false;
     }
     // Readers ignore labels that may be inherited from the image. So if the image's labels could not be read,
     // wait with the new list until they can.
-    let has_new_list = entry.labels_from != context.labels_from && !seen.labels.contains_key(IMAGE_LABELS);
+    let has_news = (entry.labels_from != context.labels_from || entry.lacks_description)
+        && !is_image_unread(&seen.labels);
     let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
-    has_new_list || entry.lacks_pod || is_old && seen.phase.is_alive() && entry.phase.is_alive()
+    has_news || is_old && seen.phase.is_alive() && entry.phase.is_alive()
 }
 
 /// Compares the recorded state with a snapshot of the container engine's state, and returns what the record
@@ -105,21 +110,22 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
                 containers::gone(id, entry, context.now_nano, context.now_nano)
             }),
         });
-        if let Some((seen, _)) = seen
+        if let Some((seen, entry)) = seen
             .as_ref()
             .zip(entry)
             .filter(|(seen, entry)| is_relabel_due(seen, entry, context))
         {
             let what = (RELABEL_ACTION, context.now_nano);
-            plan.events.push(inferred::of_container(
-                seen,
-                what,
-                Facts::default(),
-                context.now_nano,
-            ));
+            let mut event = inferred::of_container(seen, what, Facts::default(), context.now_nano);
+            if entry.lacks_description && !matches!(seen.mark, RunMark::Attempts(_)) {
+                // This tells readers that the image was read now, even if no label is doubtful.
+                event.attributes.entry(IMAGE_LABELS.to_owned()).or_default();
+            }
+            plan.events.push(event);
         }
     }
     plan.events = hidden_runs::with_gaps_before_removals(known, plan.events);
+    hidden_runs::mark_overtaken(known, &mut plan.events);
     narrowing::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
@@ -142,16 +148,30 @@ fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
     known.has_forgotten() && !seen.phase.is_alive() && !ended_unread
 }
 
-/// Returns the events to record before an observed event:
+/// Removes a start time from an event if it is that of an earlier run. Podman keeps it when it restores a container.
+pub fn drop_outdated_start(known: &Known, event: &mut Event) {
+    let entry = known.container(&event.actor_id);
+    if let Some((entry, facts)) = entry.zip(event.facts.as_mut()) {
+        facts.started_nano.take_if(|nano| entry.is_revived(*nano));
+    }
+}
+
+/// Returns the events to record before an event:
 ///
 /// - before a `die`, the missed `start` of its run
 /// - before a `create` that reuses an id, the missed removal of the old container
 /// - before a `start`, `die` or `destroy`, a gap for runs that may have been missed
+/// - before the report of a [`ClockStep`], each container's `clock`
+/// - before an event that may have the clock from before such a step, a gap
 ///
 /// `ended_runs` is [`Inspected::ended_runs`]. `now_nano` is by the collector's clock.
 pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_nano: i64) -> Vec<Event> {
+    if let Some(step) = ClockStep::of(event) {
+        return step.of_containers(known, now_nano);
+    }
+    let doubt = known.last_step.and_then(|step| step.doubt(event));
     if event.observation != Observation::Observed || event.kind != EventKind::Container {
-        return Vec::new();
+        return Vec::from_iter(doubt);
     }
     let id = &event.actor_id;
     let entry = || known.container(id);
@@ -164,7 +184,9 @@ pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_
     };
     let mut missed = hidden_runs::with_gaps_before_removals(known, missed.unwrap_or_default());
     missed.extend(hidden_runs::gap_before(known, event, ended_runs));
+    hidden_runs::mark_overtaken(known, &mut missed);
     narrowing::narrow_gaps(known, &mut missed, now_nano);
+    missed.extend(doubt);
     missed
 }
 

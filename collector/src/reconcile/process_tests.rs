@@ -1,7 +1,7 @@
 //! Comparisons with an engine that tells a container's process, and not when that was started.
 
-use super::known::RUN;
 use super::*;
+use e2l_ledger::attributes::RUN;
 use e2l_ledger::event::{EventKind, Facts, Observation};
 use std::collections::BTreeMap;
 
@@ -18,6 +18,7 @@ fn seen(phase: Phase, process: Option<&str>) -> Inspected {
     let dead = phase == Phase::Dead;
     Inspected {
         health_command: None,
+        pod: None,
         id: ID.to_owned(),
         name: "web".to_owned(),
         image: "shop:1".to_owned(),
@@ -171,7 +172,7 @@ fn one_that_was_not_known_is_told_from_its_creation_if_that_is_the_spools() {
     );
     let mut old = seen(Phase::Runs, Some("7"));
     old.created_nano = 50 * SECOND;
-    is(said(&[], &old), &[("start", NOW)]);
+    is(said(&[], &old), &[(STARTED, NOW), ("start", NOW)]);
     old.phase = Phase::Created;
     old.mark = RunMark::Process(None);
     is(said(&[], &old), &[]);

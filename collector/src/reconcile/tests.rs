@@ -28,6 +28,7 @@ impl Model {
     fn created(at: i64) -> Self {
         let state = Inspected {
             health_command: None,
+            pod: None,
             id: "c".repeat(64),
             name: "web".to_owned(),
             image: "shop:1".to_owned(),
@@ -530,6 +531,28 @@ fn the_time_without_power_is_a_gap_and_ends_the_run() {
         events.iter().for_each(|event| known.note(event));
         assert_eq!(missed_by(&known, &model), []);
     }
+}
+
+#[test]
+fn a_container_that_is_recorded_as_dead_and_seen_alive_gets_a_gap_and_a_new_run() {
+    let (mut known, mut model) = life(&["start", "die"], 3);
+    model.state.phase = Phase::Runs;
+    let events = missed_by(&known, &model);
+    assert_eq!(told(&events), [("gap", 10_000), ("start", 10_000)]);
+    events.iter().for_each(|event| known.note(event));
+    assert_eq!(missed_by(&known, &model), []);
+    model.now = 11_000 * SECOND;
+    model.step("die");
+    let mut died = [missed_by(&known, &model).remove(0), model.events.pop().unwrap()];
+    for event in &mut died {
+        drop_outdated_start(&known, event);
+        assert_eq!(
+            (&*event.action, event.facts.as_ref().unwrap().started_nano),
+            ("die", None)
+        );
+    }
+    known.note(&died[1]);
+    assert_eq!(missed_by(&known, &model), []);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::base::clock::Ahead;
 use crate::events::recent::Fingerprint;
-use crate::reconcile::{Inventory, Known};
+use crate::reconcile::{Inventory, Known, PodLimits};
 #[cfg(doc)]
 use crate::source::common::identity::EngineIdentity;
 use crate::source::engine_event::LineError;
@@ -15,10 +15,13 @@ use futures::future::BoxFuture;
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 /// The alarm that is raised while a source has no event stream from its container engine.
 pub(crate) const NOT_READ: &str = "the engine's events are not read";
+/// The alarm that is raised while a container engine keeps its event stream open, but answers no ping.
+pub(crate) const NO_ANSWER: &str = "the engine does not answer";
 
 /// An item that a source emits. Items must be processed in order.
 #[derive(Debug)]
@@ -75,6 +78,10 @@ pub struct Sourced {
     /// The interval that contains all finished runs of the container, if it was inspected for this event.
     /// Nanoseconds since the Unix epoch.
     pub ended_runs: Option<Range<i64>>,
+    /// The container's pod, if it has one.
+    pub pod: Option<Box<PodLimits>>,
+    /// When the event was read, by the monotonic clock.
+    pub read: Instant,
 }
 
 impl Sourced {
@@ -88,6 +95,8 @@ impl Sourced {
             since_nano,
             line: 0,
             ended_runs: None,
+            pod: None,
+            read: Instant::now(),
         }
     }
 }
@@ -113,6 +122,8 @@ pub struct Resume {
     pub read_nano: Option<i64>,
     /// The containers that are recorded as running.
     pub alive: Vec<Alive>,
+    /// The directory in which the source may keep what it has learnt.
+    pub directory: Option<PathBuf>,
 }
 
 /// A container that is recorded as running.
@@ -236,7 +247,8 @@ fn remedy(error: &std::io::Error) -> &'static str {
 /// 6. *No silent loss.* Each new subscription either proves that no event was missed since the previous one,
 ///    or begins with a gap that has bounds and a reason.
 ///
-/// 7. *Identity.* A change of the container engine or its version is recorded ([`EngineIdentity`]).
+/// 7. *Identity and clock.* A change of the container engine or its version is recorded ([`EngineIdentity`]). So is a
+///    step of its clock, before the first event that has the new time.
 ///
 /// 8. *Outages are not errors.* The source reconnects with backoff, and raises an alarm through
 ///    [`crate::SharedStats`] meanwhile. [`SourceError`] is for failures that waiting cannot fix.

@@ -271,6 +271,11 @@ impl Spool {
         self.known.touch(id, number);
     }
 
+    /// See [`Known::note_silence`].
+    pub fn note_silence(&mut self) {
+        self.known.note_silence();
+    }
+
     /// See [`Known::note_comparison`].
     pub fn note_comparison(&mut self, inventory: &Inventory) {
         self.known.note_comparison(inventory);

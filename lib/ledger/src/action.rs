@@ -40,7 +40,7 @@ pub enum Action {
     Inventory,
     /// An [`EngineReport`].
     Engine,
-    /// The collector's clock jumped, or differs from another clock.
+    /// A clock jumped, or differs from another clock.
     Clock,
     /// Any other action, including those for which [`is_probe`](e2l_event::is_probe) holds.
     Other,
@@ -49,6 +49,8 @@ pub enum Action {
 impl Action {
     /// The text of [`Action::Running`].
     pub const RUNNING: &str = "running";
+    /// The text of [`Action::Clock`].
+    pub const CLOCK: &str = "clock";
 
     /// Parses an event's `action`. The event's kind is not considered.
     #[inline]
@@ -71,7 +73,7 @@ impl Action {
             Gap::ACTION => Self::Gap,
             Inventory::ACTION => Self::Inventory,
             EngineReport::ACTION => Self::Engine,
-            "clock" => Self::Clock,
+            Self::CLOCK => Self::Clock,
             _ => Self::Other,
         }
     }

@@ -1,7 +1,12 @@
 //! Names of the event attributes that collectors add. No label can set them.
 
+use std::collections::BTreeMap;
+
 /// Attribute that lists where an event's attributes contradict the result of inspecting the container.
 pub const CONFLICT: &str = "event2ledger.conflict";
+
+/// Attribute with the container engine's own word, if the event's action is Docker's equivalent.
+pub const OWN_ACTION: &str = "event2ledger.action";
 
 /// Attribute with the number of the container's labels that the event omits.
 pub const LABELS_LEFT_OUT: &str = "event2ledger.labels_left_out";
@@ -11,9 +16,28 @@ pub const LABELS_LEFT_OUT: &str = "event2ledger.labels_left_out";
 /// container's labels were recorded before.
 pub const LABELS_FROM: &str = "event2ledger.labels_from";
 
-/// Attribute that is present if the image's labels could not be read. The event may then include labels that
-/// the container has inherited from its image.
+/// Attribute about the labels that the container may have inherited from its image: [`UNREAD`], or else the keys
+/// of the event's *doubtful* labels, separated by spaces. Those equal the image's, and select nothing.
 pub const IMAGE_LABELS: &str = "event2ledger.image_labels";
+
+/// The value of [`IMAGE_LABELS`] if the image's labels could not be read.
+pub const UNREAD: &str = "unread";
+
+/// Attribute with a run's id, where its start time does not tell it from others.
+pub const RUN: &str = "event2ledger.run";
+
+/// Attribute with the creation time of a containerd container, which tells it from others with the same id.
+pub const CREATED: &str = "event2ledger.created";
+
+/// Attribute that is present if the event's limits are the container's share of its pod's. The value is the
+/// number of running containers that share them.
+pub const POD_SHARE: &str = "event2ledger.pod_share";
+
+/// Attribute of a container's gap, within which its other events may be of a later run. They do not shorten the gap.
+pub const ANY_RUN: &str = "event2ledger.any_run";
+
+/// Attribute of a `clock` event or a gap: by how many nanoseconds the container engine's clock was set forward.
+pub const STEPPED: &str = "event2ledger.stepped_nano";
 
 /// Attribute with the number of health probes that were counted, but not recorded, since the container's
 /// previous event.
@@ -39,3 +63,14 @@ pub const RESTART_COUNT: &str = "event2ledger.restart_count";
 /// Attribute that is present if the Kubernetes API server did not provide the container's pod. The value
 /// names the missing information.
 pub const MISSING: &str = "event2ledger.missing";
+
+/// Returns whether an event's [`IMAGE_LABELS`] is [`UNREAD`].
+pub fn is_image_unread(attributes: &BTreeMap<String, String>) -> bool {
+    attributes.get(IMAGE_LABELS).is_some_and(|value| value == UNREAD)
+}
+
+/// Returns whether [`IMAGE_LABELS`] lists a label as doubtful.
+pub fn is_doubtful(attributes: &BTreeMap<String, String>, key: &str) -> bool {
+    let keys = attributes.get(IMAGE_LABELS).filter(|keys| *keys != UNREAD);
+    keys.is_some_and(|keys| keys.split(' ').any(|doubtful| doubtful == key))
+}

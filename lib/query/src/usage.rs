@@ -60,7 +60,7 @@ pub struct RunSummary {
 
 /// Whether a run has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "kebab-case")]
 pub enum RunEnd {
     /// Its end is recorded.
     Ended,
@@ -68,6 +68,8 @@ pub enum RunEnd {
     Open,
     /// Its end was not recorded.
     Unknown,
+    /// The clock was set, and it goes on as another run.
+    ClockSet,
 }
 
 /// Where collectors may have missed whole containers within a period.
@@ -343,6 +345,7 @@ fn run_summary(run: &Run) -> RunSummary {
         } => (RunEnd::Ended, exit_code, oom_killed),
         End::Open => (RunEnd::Open, None, false),
         End::Unknown => (RunEnd::Unknown, None, false),
+        End::ClockSet => (RunEnd::ClockSet, None, false),
     };
     let [from, to] = between(&run.time);
     let pauses: Vec<_> = run.pauses.iter().map(between).collect();

@@ -80,7 +80,7 @@ pub use metering::used::{Range, Used};
 pub use meters::{Meter, MeterDefinition, PerMeter};
 pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
 pub use recording::combine::{compared_life, continued_life};
-pub use recording::container::{Container, EventRef, SHORT_ID};
+pub use recording::container::{Container, EventRef, Identity, SHORT_ID};
 pub use recording::exclusions::Excluded;
 pub use recording::key::{Filter, Key, label_days};
 pub use rows::{

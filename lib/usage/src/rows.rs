@@ -54,6 +54,7 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
     let (end, exit_code, killed) = match run.end {
         End::Open => ("open", None, false),
         End::Unknown => ("unknown", None, false),
+        End::ClockSet => ("clock-set", None, false),
         End::Ended {
             exit_code,
             oom_killed,

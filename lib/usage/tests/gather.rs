@@ -1,147 +1,20 @@
 //! What is read from days comes to the same, whether containers are added up day by day or put together one by one.
 
 mod backdated;
+mod ledger;
 mod quiet;
 mod read_limit;
 mod refused;
 
 use bytes::Bytes;
-use e2l_ledger::event::logs::{Recording, collectors, days, of_day};
-use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Subject, made_up_id};
-use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, MapProof, PageEntry};
-use e2l_ledger::{Canonical, Digest, GenesisFile, Header, LogEntry, LogHead, Member, Provenance, Role};
-use e2l_reader::{Source, Unproven, VerifiedCache, Verifier};
+use e2l_ledger::Member;
+use e2l_ledger::event::{Event, EventKind, Facts, Observation, made_up_id};
+use e2l_reader::{Source, Unproven, VerifiedCache};
 use e2l_usage::{Gatherer, Interval, Key, Line, Meaning, Question};
+use ledger::*;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-
-const SECOND: i64 = 1_000_000_000;
-const DAY: i64 = 86_400 * SECOND;
-const BEGINNING: i64 = 20_000 * DAY;
-/// An actor of the genesis.
-const ACTOR: &str = "actor-a";
-
-/// Logs as the events contract keeps them, without any proof.
-#[derive(Default)]
-struct Ledger {
-    logs: BTreeMap<Vec<u8>, Vec<PageEntry>>,
-    height: u64,
-    /// How long ago the blocks of new entries were made, nanoseconds.
-    age: i64,
-    /// The logs and positions at which pages were asked for.
-    asked: Mutex<Vec<(String, u64)>>,
-}
-
-impl Ledger {
-    fn append(&mut self, log: Vec<u8>, value: Vec<u8>, sender: &Arc<Member>) -> bool {
-        let entries = self.logs.entry(log).or_default();
-        entries.push(PageEntry {
-            provenance: Provenance {
-                transaction: Digest::ZERO,
-                sender: Arc::clone(sender),
-                height: self.height,
-                index: 0,
-                block_time_nano: BEGINNING + 30 * DAY - self.age,
-            },
-            value,
-        });
-        entries.len() == 1
-    }
-
-    fn record(&mut self, collector: &str, event: &Event) {
-        self.record_as((ACTOR, collector), event);
-    }
-
-    fn record_as(&mut self, (actor, collector): (&str, &str), event: &Event) {
-        let sender = Arc::new(Member {
-            actor: actor.to_owned(),
-            role: Role::Collector,
-            name: collector.to_owned(),
-        });
-        self.height += 1;
-        let subject = Subject::of(&event.actor_id).unwrap();
-        let history = Recording::by(actor, collector, subject).log();
-        self.append(history, event.encode(), &sender);
-        let id = Recording::Collector { actor, collector }.id().into_bytes();
-        if self
-            .logs
-            .get(&collectors(actor))
-            .is_none_or(|list| list.iter().all(|entry| entry.value != id))
-        {
-            self.append(collectors(actor), id, &sender);
-        }
-        let day = Day::of(event.time_nano);
-        if self.append(of_day(actor, day), event.encode(), &sender) {
-            self.append(days(actor), day.text().to_vec(), &sender);
-        }
-    }
-
-    fn page(&self, log: &[u8], from: u64) -> LogPageProof {
-        let entries = self.logs.get(log).map_or(&[][..], Vec::as_slice);
-        let mut head = LogHead::default();
-        for (entry, position) in entries.iter().zip(0..) {
-            let entry = LogEntry {
-                position,
-                provenance: entry.provenance.clone(),
-                value: entry.value.clone(),
-            };
-            head.append(entry.leaf_digest());
-        }
-        let header = Header {
-            network: Digest::ZERO,
-            height: self.height,
-            previous: Digest::ZERO,
-            proposal: Digest::ZERO,
-            transactions_root: Digest::ZERO,
-            transactions: 0,
-            state_root: Digest::ZERO,
-            config_root: Digest::ZERO,
-            next_config_root: Digest::ZERO,
-            time_nano: BEGINNING + 30 * DAY,
-            raft_index: self.height,
-        };
-        LogPageProof {
-            chaincode: "eventdb".to_owned(),
-            log: log.to_vec(),
-            head,
-            head_proof: MapProof {
-                siblings: Vec::new(),
-                other: None,
-            },
-            from,
-            entries: entries
-                .iter()
-                .skip(from as usize)
-                .take(3.max(entries.len() / 8))
-                .cloned()
-                .collect(),
-            beside: Vec::new(),
-            finality: FinalHeaderProof {
-                header,
-                descendants: Vec::new(),
-                signatures: BTreeMap::new(),
-            },
-        }
-    }
-}
-
-/// Nobody asks it for anything but logs.
-impl Source for &Ledger {
-    type Error = Unproven;
-
-    async fn log_page(&self, _: &str, log: &[u8], from: u64, _: u32) -> Result<Bytes, Unproven> {
-        self.asked
-            .lock()
-            .unwrap()
-            .push((String::from_utf8_lossy(log).into_owned(), from));
-        Ok(self.page(log, from).encode().into())
-    }
-
-    async fn config_changes(&self, _: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
-        unreachable!()
-    }
-}
 
 #[derive(Default)]
 struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
@@ -227,12 +100,6 @@ fn events(life: &Life) -> Vec<Event> {
     ];
     events.extend(life.is_removed.then(|| event("destroy", to, None)));
     events
-}
-
-fn verifier(ledger: &Ledger) -> Verifier<&Ledger> {
-    let genesis = include_str!("../../../cli/e2l/tests/proof_files/genesis.json");
-    let genesis: GenesisFile = serde_json::from_str(genesis).unwrap();
-    Verifier::new(ledger, Arc::new(Anchor::checked(&genesis.genesis))).believing()
 }
 
 fn lines(ledger: &Ledger, shelf: Option<&dyn VerifiedCache>, question: Question<'_>) -> (Vec<Line>, u64) {

@@ -74,6 +74,11 @@ impl ContainerdEngine {
         assert!(!self.try_ctr(NAMESPACE, &["container", "ls"]).status.success());
     }
 
+    /// Sets a label of a container, as `KEY=VALUE`.
+    pub fn label(&self, id: &str, label: &str) {
+        self.own(&["container", "label", name(id), label]);
+    }
+
     fn import(&self, namespace: &str) {
         let image = self.daemon.path().join("image/docker.tar");
         self.ctr(namespace, &["images", "import", image.to_str().expect("a path")]);

@@ -57,6 +57,12 @@ impl Daemon {
         wait_until("it is gone", TIMEOUT, || self.process().is_none().then_some(()));
     }
 
+    /// Stops the daemon's process without ending it, or lets it go on.
+    pub(crate) fn freeze(&self, frozen: bool) {
+        let signal = if frozen { Signal::SIGSTOP } else { Signal::SIGCONT };
+        kill(self.process().expect("it runs"), signal).expect("it can be signalled");
+    }
+
     /// Lets the supervising shell restart the daemon after [`kill`](Self::kill).
     ///
     /// # Panics

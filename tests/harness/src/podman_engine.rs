@@ -8,13 +8,13 @@ use crate::network::wait_until;
 use crate::test_engine::{ContainerState, TestEngine};
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The name of the test image.
 const IMAGE: &str = "e2l-podman:1";
-/// The shell command that starts Podman's API service. `$1` is its directory.
-const COMMAND: &str = "CONTAINERS_CONF=\"$1/containers.conf\" podman --root \"$1/root\" --runroot \"$1/run\" \
+/// The shell command that starts Podman's API service. `$1` is its directory. Checkpoints need the loopback interface.
+const COMMAND: &str = "ip link set lo up; CONTAINERS_CONF=\"$1/containers.conf\" podman --root \"$1/root\" --runroot \"$1/run\" \
     --tmpdir \"$1/tmp\" --storage-driver vfs --cgroup-manager cgroupfs --runtime runc --events-backend file \
     system service --time=0 \"unix://$1/podman.sock\"";
 /// Podman's settings. The ulimits are low enough to work where Podman may not raise limits. The event log is
@@ -38,7 +38,19 @@ impl PodmanEngine {
             return None;
         }
         let daemon = Daemon::start("system service", COMMAND, |directory| {
-            std::fs::write(directory.join("containers.conf"), CONFIGURATION).expect("a file");
+            // A Podman that is not the machine's has its helpers beside it.
+            let path = std::env::var_os("PATH").unwrap_or_default();
+            let programs = std::env::split_paths(&path)
+                .find(|one| one.join("podman").exists())
+                .expect("Podman");
+            let helpers = format!(
+                "helper_binaries_dir = [{programs:?}, \"/usr/lib/podman\", \"/usr/libexec/podman\"]\n"
+            );
+            std::fs::write(
+                directory.join("containers.conf"),
+                [CONFIGURATION, &helpers].concat(),
+            )
+            .expect("a file");
         });
         let socket = daemon.path().join("podman.sock");
         let engine = Self { daemon, socket };
@@ -109,15 +121,26 @@ impl PodmanEngine {
         );
     }
 
-    /// Runs the `podman` command against this instance.
+    /// Returns the name of the test image, which has `/bin/sh` and `/bin/sleep`.
+    pub fn image(&self) -> &'static str {
+        IMAGE
+    }
+
+    /// Returns the path of this Podman's socket.
+    pub fn socket(&self) -> &Path {
+        &self.socket
+    }
+
+    /// Runs the `podman` command against this instance, and returns its standard output.
     ///
     /// # Panics
     /// The command fails.
-    pub fn podman(&self, arguments: &[&str]) {
+    pub fn podman(&self, arguments: &[&str]) -> String {
         let mut command = self.daemon.inside("podman");
         command.arg(format!("--url=unix://{}", self.socket.display()));
         let output = command.args(arguments).output().expect("podman runs");
         assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
     fn cli(&self) -> DockerCli<'_> {

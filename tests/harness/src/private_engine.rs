@@ -13,8 +13,9 @@ use std::process::Output;
 /// The name of the test image.
 const IMAGE: &str = "e2l-private:1";
 
-/// The shell command that starts `dockerd`. `$1` is its directory.
-const COMMAND: &str = "dockerd --config-file \"$1/daemon.json\" --data-root \"$1/root\" --exec-root \"$1/exec\" \
+/// The shell command that starts `dockerd`. `$1` is its directory. The machine's containerd is hidden, so that Docker
+/// starts one of its own version.
+const COMMAND: &str = "mountpoint -q /run/containerd || mount -t tmpfs none /run/containerd; dockerd --config-file \"$1/daemon.json\" --data-root \"$1/root\" --exec-root \"$1/exec\" \
     --pidfile \"$1/pid\" -H \"unix://$1/docker.sock\" --bridge=none --iptables=false --ip-masq=false";
 
 /// A private Docker Engine without container networking, in its own PID namespace. Dropping it kills Docker
@@ -90,6 +91,11 @@ impl PrivateEngine {
     /// Docker is not running.
     pub fn kill(&self) {
         self.daemon.kill();
+    }
+
+    /// Makes `dockerd` hang, or lets it go on. Its containers keep running.
+    pub fn freeze(&self, frozen: bool) {
+        self.daemon.freeze(frozen);
     }
 
     /// Restarts Docker after [`kill`](Self::kill), and waits until it serves.

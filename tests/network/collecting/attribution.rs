@@ -1,10 +1,14 @@
 //! Whose container it is, and what is recorded of it. Real collectors read real engines and recordings.
 
+mod clocks;
+mod containerd;
 mod labels;
+mod pods;
 mod probes;
 mod projects;
 mod recordings;
 mod selectors;
+mod unreported;
 
 use crate::billing::statements::{TARIFF, words};
 use e2l_tests::{Network, TIMEOUT, said, wait_until};
@@ -22,6 +26,32 @@ fn wait_for(network: &Network, action: &str, count: usize) -> Vec<Value> {
             (events.len() >= count).then_some(events)
         },
     )
+}
+
+const FOREVER: [&str; 2] = ["/bin/sleep", "3600"];
+
+/// A network whose first collector has these settings, and reports every second.
+fn reporting_often(labels: &[&str], settings: &str) -> Network {
+    let network = Network::builder().collectors(2).labels(labels).start();
+    let often = "heartbeat_every_s = 1\ntesting.reconcile_every_s = 1\n";
+    network.configure_collector(1, |text| format!("{settings}\n{often}{text}"));
+    network
+}
+
+/// Waits for two more heartbeats, so that all before them is recorded.
+fn settle(network: &Network) {
+    let count = wait_for(network, "heartbeat", 1).len();
+    wait_for(network, "heartbeat", count + 2);
+}
+
+/// The lowest and the highest sum of a quantity of `e2l usage`, within hours of now.
+fn range(network: &Network, field: &str) -> [f64; 2] {
+    let until = e2l_tests::now_nano() / 1_000_000_000 + 3 * 3600;
+    let arguments = format!("--since 3h --until {until}");
+    ["", "_most"].map(|end| {
+        let lines = usage(network, &arguments, &format!("{field}{end}"));
+        lines.values().map(|value| value.parse::<f64>().unwrap()).sum()
+    })
 }
 
 /// One field of each line of `e2l usage`, by group.

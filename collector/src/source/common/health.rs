@@ -1,6 +1,7 @@
 //! Raises an alarm while a container engine delivers events but fails other requests.
 
 use crate::base::stats::SharedStats;
+use crate::source::interface::NO_ANSWER;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,14 +19,16 @@ const KEEPS_FAILING: u32 = 2;
 /// A kind of request to a container engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RequestKind {
-    /// The ping.
-    Ping,
     /// Reading the state of all containers, to compare it with the recorded events.
     State,
     /// Reading the state of a single container. The other containers may still be readable.
     Container,
     /// Inspecting the container that an event is about.
     Facts,
+    /// What only Podman's own API says about a container.
+    Libpod,
+    /// The limits and labels of a Podman pod.
+    Pods,
     /// The labels of an image.
     Images,
     /// The list of a Swarm's services.
@@ -78,21 +81,16 @@ impl EngineHealth {
 /// Pings the container engine with `ask` at the interval `every`, while the collector is subscribed to its
 /// events. `epoch` is odd during a subscription.
 pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
-    health: EngineHealth,
+    stats: SharedStats,
     every: Duration,
     mut epoch: watch::Receiver<u64>,
     ask: impl Fn() -> A,
 ) {
     loop {
-        if epoch.borrow_and_update().is_multiple_of(2) {
-            // While disconnected, the task that reads events raises its own alarm.
-            health.mark_working(RequestKind::Ping);
-        } else {
-            match ask().await {
-                Ok(()) => health.mark_working(RequestKind::Ping),
-                Err(why) => health.mark_failing(RequestKind::Ping, why.to_string()),
-            }
-        }
+        // While disconnected, the task that reads events raises its own alarm.
+        let is_subscribed = !epoch.borrow_and_update().is_multiple_of(2);
+        let failure = if is_subscribed { ask().await.err() } else { None };
+        stats.set_alarm_because(NO_ANSWER, failure.map(|why| why.to_string()));
         tokio::select! {
             () = sleep(every) => {}
             changed = epoch.changed() => if changed.is_err() {

@@ -1,27 +1,28 @@
-//! The last stage of a source: drops the labels that containers have [inherited](remove_inherited) from their
-//! images.
+//! The stage that [marks](mark_inherited) the labels that containers may have inherited from their images.
 
+use super::outflow::Stage;
+use super::precedents::Precedents;
 use crate::base::stats::SharedStats;
-use crate::events::labels::{Labels, remove_inherited};
-use crate::source::interface::SourceItem;
-use e2l_ledger::attributes::IMAGE_LABELS;
+use crate::events::inheritance::mark_inherited;
+use crate::events::labels::Labels;
+use crate::source::interface::{Resume, SourceItem};
+use e2l_ledger::attributes::{IMAGE_LABELS, UNREAD};
 use e2l_ledger::event::EventKind;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 /// Longest wait for an image's labels. All events wait meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// After a failed lookup, no image is looked up for this multiple of the failed lookup's duration.
-const PAUSE_FACTOR: u32 = 10;
+/// After a lookup has timed out, no image is looked up for this long, because the container engine may hang.
+const PAUSE: Duration = Duration::from_secs(30);
+/// How long that image itself is not looked up. It is longer, so that the others get their turn.
+const IMAGE_PAUSE: Duration = Duration::from_secs(600);
 /// Most containers whose images' labels are cached.
 const MOST_CACHED: usize = 16_384;
 /// The alarm that is raised while the last lookup has failed.
-const UNREAD: &str = "images' labels cannot be read";
-/// Capacity of the channel that feeds this stage.
-pub const QUEUE: usize = 64;
+const NOT_LOOKED_UP: &str = "images' labels cannot be read";
 
 /// A container's image.
 #[derive(Clone, Copy)]
@@ -44,7 +45,7 @@ pub trait Images: Send {
     fn labels(&mut self, image: Image<'_>) -> impl Future<Output = Result<Labels, String>> + Send;
 }
 
-/// The stage that removes inherited labels, with a cache of the images' labels.
+/// The stage that marks inherited labels, with a cache of the images' labels.
 pub struct ImageLabels<I> {
     images: I,
     /// Image name and image labels, by container id. The name is kept because containerd can reuse the id for
@@ -52,33 +53,84 @@ pub struct ImageLabels<I> {
     of_container: HashMap<String, (String, Arc<Labels>)>,
     of_digest: HashMap<String, Arc<Labels>>,
     paused_until: Instant,
+    /// The images whose lookup has timed out, each with the time of its next try.
+    hanging: HashMap<String, Instant>,
+    precedents: Precedents,
     stats: SharedStats,
 }
 
 impl<I: Images> ImageLabels<I> {
     /// Creates the stage with an empty cache. Alarms go to `stats`.
-    pub fn new(images: I, stats: SharedStats) -> Self {
+    pub fn new(images: I, resume: &Resume, stats: SharedStats) -> Self {
         Self {
             stats,
             images,
             of_container: HashMap::new(),
             of_digest: HashMap::new(),
             paused_until: Instant::now(),
+            hanging: HashMap::new(),
+            precedents: Precedents::load(resume.directory.as_deref()),
         }
     }
 
-    /// Forwards all items in order, without inherited labels, until either channel is closed.
-    pub async fn run(mut self, mut from: mpsc::Receiver<SourceItem>, to: mpsc::Sender<SourceItem>) {
-        while let Some(mut given) = tokio::select! { given = from.recv() => given, () = to.closed() => None }
-        {
-            self.clean(&mut given).await;
-            if to.send(given).await.is_err() {
-                return;
+    async fn clean_labels(&mut self, image: Image<'_>, labels: &mut Labels) {
+        match self.of(image).await {
+            Some(of_image) => {
+                let new = mark_inherited(labels, &of_image, &self.precedents.known);
+                self.precedents.add(&new);
             }
+            None => drop(labels.insert(IMAGE_LABELS.to_owned(), UNREAD.to_owned())),
         }
     }
 
-    async fn clean(&mut self, given: &mut SourceItem) {
+    async fn of(&mut self, image: Image<'_>) -> Option<Arc<Labels>> {
+        let cached = match image.digest {
+            Some(digest) => self.of_digest.get(digest),
+            None => self
+                .of_container
+                .get(image.container)
+                .filter(|(name, _)| name == image.name)
+                .map(|(_, labels)| labels),
+        };
+        let labels = match cached {
+            Some(labels) => Arc::clone(labels),
+            None => Arc::new(self.ask(image).await?),
+        };
+        if self.of_container.len().max(self.of_digest.len()) >= MOST_CACHED {
+            (self.of_container, self.of_digest) = Default::default();
+        }
+        self.of_digest.extend(
+            image
+                .digest
+                .map(|digest| (digest.to_owned(), Arc::clone(&labels))),
+        );
+        self.of_container.insert(
+            image.container.to_owned(),
+            (image.name.to_owned(), Arc::clone(&labels)),
+        );
+        Some(labels)
+    }
+
+    async fn ask(&mut self, image: Image<'_>) -> Option<Labels> {
+        let (began, key) = (Instant::now(), image.digest.unwrap_or(image.name));
+        self.hanging.retain(|_, until| began < *until);
+        if began < self.paused_until || self.hanging.contains_key(key) {
+            return None;
+        }
+        let answer = timeout(TIMEOUT, self.images.labels(image)).await;
+        let answer = answer.unwrap_or_else(|late| {
+            self.paused_until = began + PAUSE;
+            self.hanging.insert(key.to_owned(), began + IMAGE_PAUSE);
+            Err(late.to_string())
+        });
+        self.stats.set_alarm(NOT_LOOKED_UP, answer.is_err());
+        let warn = |error: &String| tracing::warn!(image = key, %error, "an image's labels cannot be read: they are recorded as its container's own meanwhile");
+        answer.inspect_err(warn).ok()
+    }
+}
+
+impl<I: Images> Stage for ImageLabels<I> {
+    async fn apply(&mut self, given: &mut SourceItem) {
         match given {
             SourceItem::Event(sourced) if sourced.event.kind == EventKind::Container => {
                 let event = &mut sourced.event;
@@ -113,59 +165,6 @@ impl<I: Images> ImageLabels<I> {
                 }
             }
             _ => {}
-        }
-    }
-
-    async fn clean_labels(&mut self, image: Image<'_>, labels: &mut Labels) {
-        match self.of(image).await {
-            Some(of_image) => remove_inherited(labels, &of_image),
-            None => drop(labels.insert(IMAGE_LABELS.to_owned(), "unread".to_owned())),
-        }
-    }
-
-    async fn of(&mut self, image: Image<'_>) -> Option<Arc<Labels>> {
-        let cached = match image.digest {
-            Some(digest) => self.of_digest.get(digest),
-            None => self
-                .of_container
-                .get(image.container)
-                .filter(|(name, _)| name == image.name)
-                .map(|(_, labels)| labels),
-        };
-        let labels = match cached {
-            Some(labels) => Arc::clone(labels),
-            None => Arc::new(self.ask(image).await?),
-        };
-        if self.of_container.len().max(self.of_digest.len()) >= MOST_CACHED {
-            (self.of_container, self.of_digest) = Default::default();
-        }
-        self.of_digest.extend(
-            image
-                .digest
-                .map(|digest| (digest.to_owned(), Arc::clone(&labels))),
-        );
-        self.of_container.insert(
-            image.container.to_owned(),
-            (image.name.to_owned(), Arc::clone(&labels)),
-        );
-        Some(labels)
-    }
-
-    async fn ask(&mut self, image: Image<'_>) -> Option<Labels> {
-        let began = Instant::now();
-        if began < self.paused_until {
-            return None;
-        }
-        let answer = timeout(TIMEOUT, self.images.labels(image)).await;
-        let answer = answer.unwrap_or_else(|late| Err(late.to_string()));
-        self.stats.set_alarm(UNREAD, answer.is_err());
-        match answer {
-            Ok(labels) => Some(labels),
-            Err(error) => {
-                tracing::warn!(%error, "an image's labels cannot be read: they may be recorded as its container's own");
-                self.paused_until = Instant::now() + began.elapsed() * PAUSE_FACTOR;
-                None
-            }
         }
     }
 }

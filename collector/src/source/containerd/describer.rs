@@ -5,8 +5,9 @@ use super::api::containers::Container;
 use super::api::nano;
 use super::client::{Client, ContainerdError};
 use super::selection::split;
-use crate::events::labels::Labels;
+use crate::events::labels::{Labels, is_wanted};
 use crate::source::engine_event::of_labels;
+use e2l_ledger::attributes::{CREATED, LABELS_LEFT_OUT};
 use e2l_ledger::event::{Event, Facts, Resources};
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
@@ -36,10 +37,11 @@ pub fn labels(mut labels: Labels) -> Labels {
     of_labels(labels, dropped as u64)
 }
 
-/// Returns a container's labels, image and runtime as attributes.
+/// Returns a container's labels, image, runtime and creation time as attributes.
 pub fn attributes(container: &Container) -> Labels {
     let mut attributes = labels(container.labels.clone().into_iter().collect());
     attributes.insert("image".to_owned(), container.image.clone());
+    attributes.extend(nano(container.created_at.as_ref()).map(|nano| (CREATED.to_owned(), nano.to_string())));
     if let Some(runtime) = &container.runtime {
         attributes.insert("runtime".to_owned(), runtime.name.clone());
     }
@@ -59,6 +61,18 @@ struct Described {
     resources: Option<Resources>,
 }
 
+impl Described {
+    /// Returns whether both have the same limits, and the same attributes of those that can be recorded.
+    fn is_recorded_as(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|one| {
+            one.attributes
+                .iter()
+                .filter(|(name, _)| *name != LABELS_LEFT_OUT && is_wanted(name))
+        });
+        self.resources == other.resources && own.eq(others)
+    }
+}
+
 impl Describer {
     /// Creates a describer for the containerd at `socket`. It connects on first use.
     pub fn new(socket: PathBuf) -> Self {
@@ -75,13 +89,11 @@ impl Describer {
     }
 
     /// Adds the container's description to an event. On a cache miss, queries containerd only if `may_ask` is
-    /// set.
-    pub async fn describe(&mut self, event: &mut Event, may_ask: bool) {
+    /// set. Returns false for an `update` that changes nothing that is recorded: nerdctl keeps its own state in labels.
+    pub async fn describe(&mut self, event: &mut Event, may_ask: bool) -> bool {
         let name = event.actor_id.clone();
         let is_new = matches!(event.action.as_str(), "create" | "update");
-        if is_new {
-            self.known.remove(&name);
-        }
+        let before = is_new.then(|| self.known.remove(&name)).flatten();
         if may_ask && event.action != "destroy" && !self.known.contains_key(&name) {
             match timeout(TIMEOUT, self.ask(&name, event)).await {
                 Ok(Ok(())) => {}
@@ -93,6 +105,9 @@ impl Describer {
             }
         }
         if let Some(known) = self.known.get(&name) {
+            if event.action == "update" && before.is_some_and(|before| before.is_recorded_as(known)) {
+                return false;
+            }
             let own = std::mem::take(&mut event.attributes);
             event.attributes = known.attributes.clone();
             event.attributes.extend(own);
@@ -105,6 +120,7 @@ impl Describer {
         if event.action == "destroy" {
             self.known.remove(&name);
         }
+        true
     }
 
     async fn ask(&mut self, name: &str, event: &mut Event) -> Result<(), ContainerdError> {

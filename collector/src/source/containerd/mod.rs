@@ -1,7 +1,8 @@
 //! The source for containerd: its live events, and snapshots of its state that reveal missed events.
 //!
 //! [`reader`] only reads events into memory, and [`inspector`] lists the state. Both feed one queue. From
-//! there [`describer`] adds each container's image and labels, and [`ImageLabels`] drops inherited labels.
+//! there [`describer`] adds each container's image and labels, [`ImageLabels`] marks inherited labels, and [`nerdctl`] names
+//! nerdctl's containers.
 
 #[allow(
     dead_code,
@@ -17,6 +18,7 @@ mod describer;
 mod host;
 mod images;
 mod inspector;
+mod nerdctl;
 mod reader;
 mod resources;
 mod selection;
@@ -32,10 +34,12 @@ pub(super) use selection::{KUBERNETES, name, split};
 pub(super) use state::{FoundContainer, ReadState, State};
 
 use crate::base::stats::SharedStats;
+use crate::source::common::clock_watch::{ClockWatch, OwnClock};
 use crate::source::common::health::{EngineHealth, monitor_liveness};
-use crate::source::common::image_labels::{ImageLabels, QUEUE};
+use crate::source::common::image_labels::ImageLabels;
 use crate::source::common::intake::{Intake, Outlet};
-use crate::source::interface::{Resume, Source, SourceError, SourceItem};
+use crate::source::common::outflow::{self, QUEUE};
+use crate::source::interface::{LeftOut, Resume, Source, SourceError, SourceItem};
 use crate::source::options::EngineOptions;
 use describer::Describer;
 use e2l_ledger::event::Observation;
@@ -105,7 +109,7 @@ impl ContainerdSource {
         let pulse = {
             let (socket, every) = (self.socket.clone(), self.options.pulse);
             let ask = move || client::is_there(socket.clone(), every);
-            monitor_liveness(health.clone(), every, epochs.clone(), ask)
+            monitor_liveness(self.stats.clone(), every, epochs.clone(), ask)
         };
         let inspector = Inspector {
             socket: self.socket.clone(),
@@ -185,13 +189,13 @@ impl Source for ContainerdSource {
         events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
+            let clock = ClockWatch::new(OwnClock, &resume.collector);
             let Subscription {
                 mut tasks, outlet, ..
             } = self.subscribe(&resume, None, self.selection.clone());
             let (described, to_clean) = mpsc::channel(QUEUE);
-            tasks.spawn(
-                ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),
-            );
+            let images = ImageLabels::new(ContainerdImages(self.socket.clone()), &resume, self.stats);
+            tasks.spawn(outflow::run(clock, (images, nerdctl::Names), to_clean, events));
             tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
             // When `pass_on` ends it drops the outlet, which ends the other tasks.
             while tasks.join_next().await.is_some() {}
@@ -211,7 +215,9 @@ async fn pass_on(mut describer: Describer, mut outlet: Outlet, events: mpsc::Sen
             && sourced.number > 0
         {
             let may_ask = backlog < DESCRIBED_BACKLOG || sourced.event.action == "create";
-            describer.describe(&mut sourced.event, may_ask).await;
+            if !describer.describe(&mut sourced.event, may_ask).await {
+                given = SourceItem::LeftOut(LeftOut::of(sourced.print));
+            }
         }
         if matches!(&given, SourceItem::Event(sourced) if sourced.event.observation == Observation::Gap) {
             describer.forget();

@@ -172,6 +172,7 @@ fn inspected(namespace: &str, container: &Container, task: Option<&Process>) -> 
         exit_code: ended.map(|task| i64::from(task.exit_status)),
         oom_killed: None,
         resources: None,
+        pod: None,
     })
 }
 

@@ -3,23 +3,26 @@
 //!
 //! ```text
 //!        ┌─► events ─┐
-//!  api ──┤           ├─► Intake ─► enrichment ─► ImageLabels ─► collector
+//!  api ──┤           ├─► Intake ─► enrichment ─► ImageLabels ─► pods ─► collector
 //!        └─► state ──┘
 //! ```
 //!
 //! [`api`] makes the requests. [`events`] reads the event stream and [`state`] takes snapshots; both feed one
-//! queue, the [`Intake`]. [`enrichment`] adds facts from inspections and counts health probes, and
-//! [`ImageLabels`] drops inherited labels. Each of these modules uses only those named before it.
+//! queue, the [`Intake`]. [`enrichment`] adds facts from inspections and counts health probes,
+//! [`ImageLabels`] marks inherited labels, and [`pods`] adds those of Podman's pods. Each of these modules uses only those named before it.
 
 mod api;
 mod enrichment;
 mod events;
+mod pods;
 mod state;
 
 use crate::base::stats::SharedStats;
+use crate::source::common::clock_watch::ClockWatch;
 use crate::source::common::health::{EngineHealth, monitor_liveness};
-use crate::source::common::image_labels::{ImageLabels, QUEUE};
+use crate::source::common::image_labels::ImageLabels;
 use crate::source::common::intake::Intake;
+use crate::source::common::outflow::{self, QUEUE};
 use crate::source::interface::{Resume, Source, SourceError, SourceItem};
 use crate::source::options::EngineOptions;
 use crate::source::spec::SourceSpec;
@@ -30,6 +33,7 @@ use enrichment::probes::Probes;
 use events::history::History;
 use events::reader::Reader;
 use futures::future::BoxFuture;
+use pods::PodmanPods;
 use state::inspector::Inspector;
 use state::swarm_tasks::TaskWatch;
 use std::path::Path;
@@ -109,6 +113,7 @@ impl Source for DockerSource {
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             let engine = Endpoint::open(&self.address)?;
+            let clock = ClockWatch::new(engine.clone(), &resume.collector);
             let (intake, outlet) = Intake::new(&resume, self.options.memory_max_bytes);
             let (epoch, epochs) = watch::channel(0);
             let skips = Arc::new(Notify::new());
@@ -127,7 +132,7 @@ impl Source for DockerSource {
             let pulse = {
                 let (engine, skips, every) = (engine.clone(), Arc::clone(&skips), self.options.pulse);
                 let ask = move || ping::ask(engine.clone(), every, Arc::clone(&skips));
-                monitor_liveness(health.clone(), every, epochs.clone(), ask)
+                monitor_liveness(self.stats.clone(), every, epochs.clone(), ask)
             };
             let inspector = Inspector {
                 address: engine.clone(),
@@ -162,7 +167,11 @@ impl Source for DockerSource {
                 health: health.clone(),
             };
             let probes = (!self.options.record_probes).then(|| Probes::new(self.stats.clone()));
-            tasks.spawn(ImageLabels::new(images, self.stats.clone()).run(to_clean, events));
+            let stages = (
+                ImageLabels::new(images, &resume, self.stats.clone()),
+                PodmanPods::new(engine.clone(), health.clone()),
+            );
+            tasks.spawn(outflow::run(clock, stages, to_clean, events));
             tasks.spawn(enrichment::run(engine, health, probes, outlet, enriched));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());

@@ -20,7 +20,9 @@ mod tests;
 use crate::base::clock::now_nano;
 use crate::base::stats::SharedStats;
 use crate::events::gap;
+use crate::source::common::clock_watch::{ClockWatch, OwnClock};
 use crate::source::common::intake::{Intake, Origin, Outlet};
+use crate::source::common::outflow::{self, QUEUE};
 use crate::source::containerd::{
     Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription,
     name, own_host, split,
@@ -132,6 +134,7 @@ impl Source for KubernetesSource {
         events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
+            let clock = ClockWatch::new(OwnClock, &resume.collector);
             let Subscription {
                 mut tasks,
                 intake,
@@ -163,7 +166,9 @@ impl Source for KubernetesSource {
                 intake,
                 stats: self.stats,
             };
-            translator.run(outlet, events).await;
+            let (translated, to_check) = mpsc::channel(QUEUE);
+            tasks.spawn(outflow::run(clock, (), to_check, events));
+            translator.run(outlet, translated).await;
             Ok(())
         })
     }

@@ -319,6 +319,7 @@ impl Tracked {
             "exec_create" | "exec_start" | "exec_die" | "pause" | "unpause" | "destroy" => None,
             _ => return Verdict::LeaveOut,
         };
+        sourced.pod = self.pod.as_deref().map(|pod| Box::new(pod.limits()));
         event.actor_id = container.owner.id();
         event.attributes.retain(|name, _| KEPT.contains(&name.as_str()));
         event.attributes.extend(attributes(
@@ -418,5 +419,6 @@ fn inspected(owner: &PodContainer, runs: &[&RuntimeContainer], pod: Option<&Pod>
         exit_code: None,
         oom_killed: None,
         resources: resources(spec),
+        pod: pod.map(Pod::limits),
     })
 }

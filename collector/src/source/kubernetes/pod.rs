@@ -3,7 +3,7 @@
 
 use super::runtime::exit;
 use crate::events::labels::Labels;
-use crate::reconcile::Attempt;
+use crate::reconcile::{Attempt, PodLimits};
 use crate::source::engine_event::of_labels;
 use e2l_ledger::event::Resources;
 use e2l_ledger::event::labels::is_always_recorded;
@@ -26,6 +26,7 @@ pub struct PodSpec {
     containers: Vec<ContainerSpec>,
     init_containers: Vec<ContainerSpec>,
     ephemeral_containers: Vec<ContainerSpec>,
+    resources: Requirements,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -34,6 +35,7 @@ struct ContainerSpec {
     name: String,
     image: String,
     resources: Requirements,
+    restart_policy: String,
     liveness_probe: Probe,
     readiness_probe: Probe,
     startup_probe: Probe,
@@ -107,6 +109,8 @@ pub struct Pod {
     pub labels: Labels,
     /// The containers by name, including init containers, sidecars and ephemeral containers.
     pub containers: BTreeMap<String, Container>,
+    /// The limits and requests that the containers share.
+    resources: Resources,
 }
 
 /// What the API server says of one container of a pod.
@@ -132,36 +136,23 @@ impl Pod {
             status.ephemeral_container_statuses,
         ]
         .concat();
-        let of_spec = |spec: ContainerSpec| {
+        let all = [
+            &spec.containers,
+            &spec.init_containers,
+            &spec.ephemeral_containers,
+        ];
+        let containers = BTreeMap::from_iter(all.into_iter().flatten().map(|spec| {
             let status = statuses.iter().find(|status| status.name == spec.name);
             (spec.name.clone(), Container::of(spec, status))
-        };
-        let mut containers = BTreeMap::from_iter(
-            spec.containers
-                .into_iter()
-                .chain(spec.init_containers)
-                .map(of_spec),
-        );
-        // An ephemeral container has no limits of its own. It is limited by the sum for the whole pod.
-        let sum = |limit: fn(&Resources) -> Option<i64>| {
-            containers.values().try_fold(0_i64, |sum, container| {
-                sum.checked_add(limit(&container.resources)?)
-            })
-        };
-        let of_pod = Resources {
-            nano_cpus: sum(|resources| resources.nano_cpus),
-            memory: sum(|resources| resources.memory),
-            ..Resources::default()
-        };
-        for (name, container) in spec.ephemeral_containers.into_iter().map(of_spec) {
-            let resources = of_pod.clone();
-            containers.insert(
-                name,
-                Container {
-                    resources,
-                    ..container
-                },
-            );
+        }));
+        let mut resources = spec.resources.resources();
+        // An ephemeral container has no limits of its own. Only then do the implied ones matter.
+        if !spec.ephemeral_containers.is_empty() {
+            let implied = |limit: fn(&Resources) -> Option<i64>| {
+                spec.implied_limit(|name| limit(&containers.get(name)?.resources))
+            };
+            resources.nano_cpus = resources.nano_cpus.or(implied(|own| own.nano_cpus));
+            resources.memory = resources.memory.or(implied(|own| own.memory));
         }
         let mut labels = meta.labels.unwrap_or_default();
         let forged = labels.extract_if(.., |key, _| is_always_recorded(key)).count();
@@ -175,29 +166,64 @@ impl Pod {
             workload,
             labels: of_labels(labels, forged as u64),
             containers,
+            resources,
+        }
+    }
+
+    /// Returns the limits and requests that the containers share.
+    pub fn limits(&self) -> PodLimits {
+        PodLimits {
+            id: self.uid.clone(),
+            resources: self.resources.clone(),
+        }
+    }
+}
+
+impl PodSpec {
+    /// Returns a limit of the pod as its containers' own imply it: the most that run together. `None` if one of them has no
+    /// such limit.
+    ///
+    /// Source: <https://kubernetes.io/docs/concepts/workloads/pods/sidecar-containers/#resource-sharing-within-containers>
+    fn implied_limit(&self, limit: impl Fn(&str) -> Option<i64>) -> Option<i64> {
+        let (mut sidecars, mut most) = (0_i64, 0);
+        for init in &self.init_containers {
+            let together = sidecars.checked_add(limit(&init.name)?)?;
+            most = most.max(together);
+            if init.restart_policy == "Always" {
+                sidecars = together;
+            }
+        }
+        let apps = self
+            .containers
+            .iter()
+            .try_fold(sidecars, |sum, app| sum.checked_add(limit(&app.name)?));
+        Some(apps?.max(most))
+    }
+}
+
+impl Requirements {
+    fn resources(&self) -> Resources {
+        let amount = |of: &BTreeMap<String, String>, key: &str, scale| {
+            quantity(of.get(key)?, scale).filter(|amount| *amount > 0)
+        };
+        Resources {
+            nano_cpus: amount(&self.limits, "cpu", BILLION),
+            memory: amount(&self.limits, "memory", 1),
+            requested_nano_cpus: amount(&self.requests, "cpu", BILLION),
+            requested_memory: amount(&self.requests, "memory", 1),
+            ..Resources::default()
         }
     }
 }
 
 impl Container {
-    fn of(spec: ContainerSpec, status: Option<&ContainerStatus>) -> Self {
+    fn of(spec: &ContainerSpec, status: Option<&ContainerStatus>) -> Self {
         // Prefer the status: the specification may ask for new limits that the node has not granted.
-        let Requirements { limits, requests } = status
-            .and_then(|status| status.resources.as_ref())
-            .unwrap_or(&spec.resources);
-        let amount = |of: &BTreeMap<String, String>, key: &str, scale| {
-            quantity(of.get(key)?, scale).filter(|amount| *amount > 0)
-        };
-        let probes = [spec.liveness_probe, spec.readiness_probe, spec.startup_probe];
+        let granted = status.and_then(|status| status.resources.as_ref());
+        let probes = [&spec.liveness_probe, &spec.readiness_probe, &spec.startup_probe];
         Self {
-            resources: Resources {
-                nano_cpus: amount(limits, "cpu", BILLION),
-                memory: amount(limits, "memory", 1),
-                requested_nano_cpus: amount(requests, "cpu", BILLION),
-                requested_memory: amount(requests, "memory", 1),
-                ..Resources::default()
-            },
-            image: spec.image,
+            resources: granted.unwrap_or(&spec.resources).resources(),
+            image: spec.image.clone(),
             has_exec_probe: probes.iter().any(|probe| probe.exec.is_some()),
             runtime_id: status.and_then(|status| Some(status.container_id.split_once("://")?.1.to_owned())),
             ended: status.map(ContainerStatus::ended).unwrap_or_default(),
@@ -277,7 +303,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_debug_container_has_its_pods_limits_and_no_requests() {
+    fn a_debug_container_shares_its_pods_limits_and_has_no_requests() {
         let app = |name| serde_json::json!({"name": name, "resources": {"limits": {"cpu": "100m"}, "requests": {"cpu": "50m"}}});
         let pod = serde_json::json!({"metadata": {}, "spec": {"containers": [app("a"), app("b")], "ephemeralContainers": [{"name": "debug"}]}});
         let pod = Pod::of(serde_json::from_value(pod).unwrap(), String::new());
@@ -285,7 +311,8 @@ mod tests {
             nano_cpus: Some(200_000_000),
             ..Resources::default()
         };
-        assert_eq!(pod.containers["debug"].resources, expected);
+        assert_eq!(pod.limits().resources, expected);
+        assert_eq!(pod.containers["debug"].resources, Resources::default());
     }
 
     #[test]

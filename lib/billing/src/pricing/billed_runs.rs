@@ -9,7 +9,7 @@ use crate::tariff::measure::Span;
 use crate::tariff::record::TariffName;
 use crate::tariff::terms::PricedLine;
 use billing_terms::{Bills, Exclusion};
-use e2l_usage::{Container, Interval, Life, Uncertainty, Watch, merged};
+use e2l_usage::{Container, Identity, Interval, Life, Uncertainty, Watch, merged};
 use num_bigint::BigInt;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub enum Unbilled {
     /// No agreed tariff selects the container at that time.
     NoTariff,
+    /// A tariff would select it by a label that equals its image's.
+    ImageLabel,
     /// It was recorded more than `late_days` afterwards, or after its statement's period had closed.
     Late,
     /// Both sides have excluded its events.
@@ -63,16 +65,8 @@ struct Times {
 /// The run time that the statements of some tariffs bill, and that their next statements will.
 #[derive(Default)]
 pub struct BilledRuns {
-    containers: BTreeMap<String, Vec<Times>>,
+    containers: BTreeMap<Identity, Vec<Times>>,
     exclusions: BTreeMap<TariffName, BTreeSet<Exclusion>>,
-}
-
-/// Identifies a container across collectors. A containerd id is only a name, which other hosts may use too.
-fn key(container: &Container) -> String {
-    match container.id.contains('/') {
-        true => format!("{} {}", container.recorder, container.id),
-        false => container.id.clone(),
-    }
 }
 
 fn contains(times: &[Interval], time: Interval) -> bool {
@@ -136,7 +130,7 @@ impl BilledRuns {
                     .iter()
                     .filter_map(|run| run.time.common(scope.time));
                 self.containers
-                    .entry(key(usage.container))
+                    .entry(usage.container.identity())
                     .or_default()
                     .push(Times {
                         tariff: tariff.clone(),
@@ -161,7 +155,7 @@ impl BilledRuns {
     ) -> BTreeMap<Fate, u64> {
         let statements = self
             .containers
-            .get(&key(container))
+            .get(&container.identity())
             .map_or(&[][..], Vec::as_slice);
         let doubts = |is_meant: fn(&Uncertainty) -> bool| {
             let meant = life.unknown.iter().filter(|unknown| is_meant(&unknown.why));
@@ -180,16 +174,19 @@ impl BilledRuns {
         ];
         let runs = life.runs.iter().map(|run| run.time);
         let ran = merged(runs.chain(doubts[1].1.iter().copied()).collect());
-        let selecting = Vec::from_iter(
-            coverage
-                .billing(container, watch, period)
-                .filter(|(_, times)| !times.is_empty()),
-        );
+        let trusted = container.with_doubtful_labels();
+        let [selecting, doubtful] = [Some(container), trusted.as_ref()].map(|container| {
+            let tariffs = container
+                .into_iter()
+                .flat_map(|one| coverage.billing(one, watch, period));
+            Vec::from_iter(tariffs.filter(|(_, times)| !times.is_empty()))
+        });
         let of_statements = statements
             .iter()
             .flat_map(|one| [&one.billed, &one.without_limits, &one.maybe_paused, &one.runs]);
         let others = selecting
             .iter()
+            .chain(&doubtful)
             .map(|(_, times)| times)
             .chain(doubts.iter().map(|(_, times)| times));
         let edges = of_statements
@@ -210,13 +207,19 @@ impl BilledRuns {
                 1 => Fate::Due,
                 2.. => Fate::BilledTwice(tariffs.into_iter().cloned().collect()),
                 0 => {
-                    let tariffs = selecting.iter().filter(|(_, times)| contains(times, time));
-                    let tariffs = BTreeSet::from_iter(tariffs.map(|(name, _)| (*name).clone()));
+                    let [mut tariffs, mut by_image] = [&selecting, &doubtful].map(|all| {
+                        let tariffs = all.iter().filter(|(_, times)| contains(times, time));
+                        BTreeSet::from_iter(tariffs.map(|(name, _)| (*name).clone()))
+                    });
                     let is_in = |list: fn(&Times) -> &[Interval]| {
                         statements.iter().any(|one| contains(list(one), time))
                     };
                     let why = match doubts.iter().find(|(_, times)| contains(times, time)) {
-                        _ if tariffs.is_empty() => Unbilled::NoTariff,
+                        _ if tariffs.is_empty() && by_image.is_empty() => Unbilled::NoTariff,
+                        _ if tariffs.is_empty() => {
+                            tariffs.append(&mut by_image);
+                            Unbilled::ImageLabel
+                        }
                         Some((why, _)) => *why,
                         None if is_in(|one| &one.without_limits) => Unbilled::UnknownLimits,
                         None if is_in(|one| &one.maybe_paused) => Unbilled::Uncertain,

@@ -248,16 +248,10 @@ impl<'a> UsageBook<'a> {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            // A containerd id (`NAMESPACE/NAME`) is only a name: another host, or a later container, may have
-            // the same id.
-            let holder = container
-                .id
-                .contains('/')
-                .then(|| (container.recorder.name.as_str(), container.begun()));
-            if holder.is_none() {
+            if !container.id.contains('/') {
                 ids.insert((container.recorder.actor.as_str(), container.id.as_str()));
             }
-            let recordings = all.entry((container.id.as_str(), holder)).or_default();
+            let recordings = all.entry(container.identity()).or_default();
             recordings
                 .entry(&container.recorder)
                 .or_insert((container, watch));
@@ -446,6 +440,7 @@ mod tests {
             is_exact: false,
             pauses: Vec::new(),
             restarts: 0,
+            is_continued: false,
         };
         let event = |time_nano| EventRef {
             action: "pause".to_owned(),

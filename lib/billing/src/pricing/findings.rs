@@ -7,8 +7,7 @@ use super::evidence::Recordings;
 use super::statement::Pricing;
 use crate::tariff::record::TariffName;
 use billing_terms::Unit;
-use e2l_ledger::attributes::IMAGE_LABELS;
-use e2l_usage::{End, Interval, Key};
+use e2l_usage::{Container, End, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The result of checking a tariff against the recorded usage.
@@ -24,6 +23,8 @@ pub struct Findings {
     /// The names of billed containers for which the collector could not read the image's labels. Such a
     /// container may have inherited its labels from the image.
     pub unread_images: BTreeSet<String>,
+    /// The names of containers that are not billed, because the label that would select them equals their image's.
+    pub doubtful_labels: BTreeSet<String>,
     /// The service names that are ambiguous: the tariff gives no project for them, and several projects have
     /// such a service. Each name maps to those projects.
     pub shared_services: BTreeMap<String, BTreeSet<String>>,
@@ -34,7 +35,23 @@ impl Recordings {
     /// not bill the same runs.
     pub fn findings(&self, others: &Coverage) -> Findings {
         let always = Interval::ALWAYS;
-        Findings::of(&scopes(&self.versions, always), &self.book(), always, others)
+        Findings {
+            doubtful_labels: self.with_doubtful_labels(always),
+            ..Findings::of(&scopes(&self.versions, always), &self.book(), always, others)
+        }
+    }
+
+    /// Returns the names of the containers that ran within `time`, and that only a doubtful label would select.
+    fn with_doubtful_labels(&self, time: Interval) -> BTreeSet<String> {
+        let selected = self.gathered.iter().flat_map(|read| &read.containers);
+        let selected = BTreeSet::from_iter(selected.map(|container| &container.id));
+        let each = self.gathered.iter().flat_map(|read| {
+            let ran = move |one: &&Container| read.life(one).runs.iter().any(|run| run.is_within(time));
+            read.doubtful.iter().filter(ran)
+        });
+        each.filter(|one| !selected.contains(&one.id))
+            .map(|one| one.name().to_owned())
+            .collect()
     }
 }
 
@@ -42,7 +59,9 @@ impl Pricing<'_> {
     /// Checks the tariff against the containers that the statement bills. `others` are the tariffs that
     /// should not bill the same runs.
     pub fn findings(&self, others: &Coverage) -> Findings {
-        let mut findings = Findings::of(&self.scopes, &self.book, self.evidence.parameters.time, others);
+        let time = self.evidence.parameters.time;
+        let mut findings = Findings::of(&self.scopes, &self.book, time, others);
+        findings.doubtful_labels = self.evidence.recordings.with_doubtful_labels(time);
         for period in &self.evidence.corrections.raised {
             let (scopes, book) = period.book();
             for (other, containers) in Findings::of(&scopes, &book, period.time, others).overlaps {
@@ -111,11 +130,8 @@ impl Findings {
                 both.insert(container.id.clone(), container.name().to_owned());
             }
         }
-        self.unread_images.extend(
-            container
-                .attribute(IMAGE_LABELS)
-                .map(|_| container.name().to_owned()),
-        );
+        self.unread_images
+            .extend(container.is_image_unread().then(|| container.name().to_owned()));
         let placement = container.placement();
         let services = scope
             .terms

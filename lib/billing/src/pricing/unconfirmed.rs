@@ -7,7 +7,7 @@ use super::statement::Pricing;
 use crate::money::{Exact, fixed, number, whole};
 use crate::statement::Statement;
 use billing_terms::Bills;
-use e2l_usage::{End, Interval, Recorder};
+use e2l_usage::{Interval, Recorder};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The open runs that are unconfirmed at the end of a statement's period.
@@ -85,7 +85,7 @@ fn unbilled_since(
     scope: VersionScope<'_>,
     bills_doubts: bool,
 ) -> Option<i64> {
-    let run = usage.life.runs.last().filter(|run| run.end == End::Open)?;
+    let run = usage.life.open_run()?;
     let doubted = usage.life.unconfirmed_since(run).filter(|_| !bills_doubts);
     let since = doubted.unwrap_or(run.time.to);
     let time = Interval::new(since, i64::MAX).common(scope.time)?;

@@ -125,7 +125,8 @@ impl Measure {
                 Counted::Containers => 1,
                 _ => usize::MAX,
             };
-            for (number, (run, quantity)) in life.runs.iter().zip(&mut quantities).enumerate().take(counted) {
+            let runs = life.runs.iter().zip(&mut quantities).enumerate();
+            for (number, (run, quantity)) in runs.filter(|(_, (run, _))| !run.is_continued).take(counted) {
                 let began = run.time.from;
                 if window.period.contains(began) && (window.earliest)(Some(number), began) <= began {
                     *quantity = Quantity::one();
@@ -170,6 +171,7 @@ impl Measure {
         }
         let times = merged(life.runs.iter().map(|run| self.time(run)).collect());
         let besides = unknown.iter().flat_map(|time| time.without(&times));
+        let besides = besides.chain(life.repeated.iter().copied());
         for time in besides.filter_map(|time| billable(None, time)) {
             add(None, time, State::MaybeStarted);
         }
@@ -242,9 +244,11 @@ impl Measure {
         Interval::new(run.time.from, run.time.to.max(least))
     }
 
-    /// Returns when a run's minimum billed duration ends; `None` if the run has not ended.
+    /// Returns when a run's minimum billed duration ends; `None` if the run has not ended, or the clock was set
+    /// during it.
     fn least_end(&self, run: &Run) -> Option<i64> {
-        (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
+        (!matches!(run.end, End::Open | End::ClockSet) && !run.is_continued)
+            .then(|| run.time.from.saturating_add(self.minimum))
     }
 
     fn of_span(&self, integrator: &Integrator<'_>, span: Span) -> Quantity {
@@ -326,6 +330,7 @@ mod tests {
             is_exact: false,
             pauses: Vec::new(),
             restarts: 0,
+            is_continued: false,
         };
         let uncertain = |time| Unknown {
             time,

@@ -1,6 +1,7 @@
 //! Matches events against an [`EventFilter`].
 
 use e2l_ledger::Member;
+use e2l_ledger::attributes::is_doubtful;
 use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID, answers_to};
 use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventKind, Observation, Subject};
@@ -9,7 +10,10 @@ use e2l_usage::is_image;
 
 /// Returns whether an event matches every field that is set in the filter.
 pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
-    let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
+    let attribute = |name: &str| {
+        let value = event.attributes.get(name).map(String::as_str);
+        value.filter(|_| !is_doubtful(&event.attributes, name))
+    };
     let unset_or = |wanted: &str, matches: &dyn Fn(&str) -> bool| wanted.is_empty() || matches(wanted);
     let (container, service) = wanted_objects(filter);
     unset_or(&filter.r#type, &|wanted| event.kind.as_str() == wanted)

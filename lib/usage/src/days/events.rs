@@ -4,12 +4,21 @@ use crate::collector::recorder::Recorder;
 use crate::recording::container::Container;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT, RESTART_COUNT};
+use e2l_ledger::attributes::{CREATED, LABELS_FROM, POD_SHARE, REFUSED_AT, RESTART_COUNT, RUN, STEPPED};
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes that can change, and so are stored for a container's later events too. All other attributes
 /// only repeat those of its first event.
-const CHANGING: [&str; 4] = ["name", "exitCode", REFUSED_AT, RESTART_COUNT];
+const CHANGING: [&str; 8] = [
+    "name",
+    "exitCode",
+    CREATED,
+    POD_SHARE,
+    REFUSED_AT,
+    RESTART_COUNT,
+    RUN,
+    STEPPED,
+];
 /// The actions that do not affect a container's runs.
 const IGNORED_ACTIONS: [Action; 2] = [Action::Kill, Action::Stop];
 

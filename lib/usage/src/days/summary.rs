@@ -38,7 +38,7 @@ pub struct DaySummary {
 }
 
 impl Summary for DaySummary {
-    const NAME: &str = "day-2";
+    const NAME: &str = "day-3";
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 /// Version in the cache keys of daily totals. Raise it when their encoding changes, or when the same events
 /// yield other totals.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 /// The number of days that are read concurrently, so that the peer prepares the next days while we process
 /// one.
 pub(super) const DAYS_AT_ONCE: usize = 3;

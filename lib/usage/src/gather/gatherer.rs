@@ -7,7 +7,7 @@ use crate::interval::Interval;
 use crate::metering::usage::Usage;
 use crate::recording::combine;
 use crate::recording::combine::compared_life;
-use crate::recording::container::Container;
+use crate::recording::container::{Container, Identity};
 use crate::recording::exclusions::Excluded;
 use crate::recording::key::{Filter, Key, label_days};
 use crate::runs::life::Life;
@@ -51,8 +51,10 @@ pub struct Gathered {
     /// The containers that are not included in `sum`. If several collectors have recorded one, this is the
     /// earliest recording.
     pub containers: Vec<Container>,
-    /// The other collectors' later recordings of `containers`, by container id.
-    others: BTreeMap<String, Vec<Container>>,
+    /// The other collectors' later recordings of `containers`.
+    others: BTreeMap<Identity, Vec<Container>>,
+    /// The containers that the filter would select if their labels that equal their image's counted.
+    pub doubtful: Vec<Container>,
     /// The totals of the containers that were already added up, day by day.
     pub sum: Usage,
     /// How many containers were recorded by several collectors.
@@ -107,7 +109,7 @@ impl Gathered {
     /// Adds a container to its group in `usage`. If several collectors have recorded the container, the
     /// earliest recording is used. Where the other recordings contradict it, the usage becomes a range.
     pub fn add_to(&self, usage: &mut Usage, by: &Key, container: &Container) {
-        let others = self.others.get(&container.id).into_iter().flatten();
+        let others = self.others.get(&container.identity()).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others).map(|container| {
             let watch = self.watch(container);
             (container, container.life(watch), watch)
@@ -118,7 +120,7 @@ impl Gathered {
     /// Derives a container's [`Life`] from the events of all its collectors. Times in which the collectors
     /// contradict each other are marked as uncertain.
     pub fn life(&self, container: &Container) -> Life {
-        let others = self.others.get(&container.id).into_iter().flatten();
+        let others = self.others.get(&container.identity()).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others);
         compared_life(&recordings.map(|one| (one, self.watch(one))).collect::<Vec<_>>())
     }
@@ -293,12 +295,20 @@ impl<'a, S: Source> Gatherer<'a, S> {
         };
         containers.extend(self.histories(others).await?);
         let watches = self.watches(&found.recorders, &containers).await?;
-        if let Some(filter) = question.of {
-            containers.retain(|container| {
-                let watch = watches.get(&container.recorder);
-                watch.is_some_and(|watch| filter.holds(container, watch))
-            });
-        }
+        let is_selected = |container: &Container| {
+            let holds = |filter: &Filter| {
+                watches
+                    .get(&container.recorder)
+                    .is_some_and(|watch| filter.holds(container, watch))
+            };
+            question.of.is_none_or(holds)
+        };
+        let unselected = containers.extract_if(.., |container| !is_selected(container));
+        let doubtful = Vec::from_iter(
+            unselected
+                .filter_map(|one| one.with_doubtful_labels())
+                .filter(is_selected),
+        );
         if question.sum_by.is_none() {
             self.memory
                 .charge(containers.iter().map(|one| ROW * one.run_count()).sum())?;
@@ -309,6 +319,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             doubled: found.doubled + others.len() as u64,
             containers,
             others,
+            doubtful,
             sum: found.sum,
             height: as_of.0,
             time_nano: as_of.1,

@@ -5,7 +5,7 @@ use crate::collector::recorder::Recorder;
 use crate::interval::{Interval, limit_probe, merged};
 use crate::recording::container::{Container, EventRef};
 use crate::recording::{duplicates, event_order, reused_ids};
-use crate::runs::life_events::is_sign_of_life;
+use crate::runs::life_events::{clock_step, is_sign_of_life};
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Action, LogEntry};
@@ -21,7 +21,7 @@ const LISTED_PER_ID: u64 = 16;
 /// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
 /// The actions that affect a container's usage.
-const USAGE_ACTIONS: [Action; 7] = [
+const USAGE_ACTIONS: [Action; 8] = [
     Action::Start,
     Action::Die,
     Action::Inspect,
@@ -29,6 +29,7 @@ const USAGE_ACTIONS: [Action; 7] = [
     Action::Unpause,
     Action::Update,
     Action::Gap,
+    Action::Clock,
 ];
 
 impl<S: Source> Gatherer<'_, S> {
@@ -135,9 +136,11 @@ impl<S: Source> Gatherer<'_, S> {
         if parts.len() < 2 && duplicates.is_empty() && !is_reordered {
             return Ok(Vec::from_iter(found.map(charged).transpose()?));
         }
-        let mut containers = Vec::new();
+        let (mut containers, mut created) = (Vec::new(), BTreeSet::new());
         for part in parts {
             if let Some(mut container) = of(part.entries, &duplicates)? {
+                // A container that was recorded as gone and found again counts as another one.
+                container.created.take_if(|nano| !created.insert(*nano));
                 container.life_events.held_id(part.held);
                 container.uncertain_times_override = Some(uncertainties.take().unwrap_or_default());
                 containers.push(charged(container)?);
@@ -204,7 +207,10 @@ fn whole(
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
     let last_sign = last_sign.map(|(event, entry)| (event_order::first_place(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
-    events.sort_by_key(|((day, _), _)| *day);
+    // After a clock was set, days say nothing about the order.
+    if !events.iter().any(|((_, event), _)| clock_step(event).is_some()) {
+        events.sort_by_key(|((day, _), _)| *day);
+    }
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };

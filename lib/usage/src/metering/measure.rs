@@ -82,7 +82,8 @@ impl Life {
             measured.add(&reading.all);
             maybe_paused += reading.maybe_paused.run.most;
         }
-        for time in period.common_with(&unknown) {
+        let repeated = self.repeated.iter().filter_map(|time| time.common(period));
+        for time in period.common_with(&unknown).chain(repeated) {
             measured.add(&integrator.read(time).all.uncertain());
             maybe_paused += u128::from(time.length());
         }
@@ -119,7 +120,7 @@ impl Life {
 
     fn count(&self, period: Interval, measured: &mut Measured) {
         for run in &self.runs {
-            let begins = period.contains(run.time.from);
+            let begins = period.contains(run.time.from) && !run.is_continued;
             measured.starts += u64::from(begins);
             measured.restarts += u64::from(begins) * u64::from(run.restarts);
             measured.runs += u64::from(run.is_within(period));

@@ -72,6 +72,8 @@ impl Usage {
             .flatten();
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
+        let is_repeated = life.repeated.iter().any(|time| concerned(*time));
+        group.reasons.extend(is_repeated.then_some(Uncertainty::ClockSet));
         let is_counted_limit =
             |meter: Meter| !meter.definition().is_request && measured.metered[meter].most > 0;
         if life.has_unread_limits() && Meter::ALL.into_iter().any(is_counted_limit) {

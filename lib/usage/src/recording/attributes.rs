@@ -14,12 +14,12 @@ pub(crate) struct Attributes {
 }
 
 impl Attributes {
-    pub fn of(attributes: &BTreeMap<String, String>) -> Self {
+    pub fn of(attributes: &BTreeMap<&str, &str>) -> Self {
         let length = attributes.iter().map(|(name, value)| name.len() + value.len());
         let mut text = String::with_capacity(length.sum());
         let bounds = attributes.iter().map(|(name, value)| {
             let start = text.len();
-            text.extend([name.as_str(), value]);
+            text.extend([*name, *value]);
             [start, start + name.len(), text.len()]
         });
         let bounds = bounds.collect();

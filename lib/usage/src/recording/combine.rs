@@ -1,13 +1,13 @@
 //! Combines the recordings that several collectors have of one container. A recording is one collector's
 //! events of that container.
 
-use super::container::Container;
+use super::container::{Container, Identity};
 use super::key::Key;
 use crate::collector::host::HostResource;
 use crate::collector::watch::Watch;
 use crate::metering::usage::Usage;
 use crate::runs::life::{HostCap, Life};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of recordings per actor that are compared with a container's first recording.
 ///
@@ -154,18 +154,14 @@ fn lift_cap(
     }
 }
 
-/// Separates the earliest recording of each container from the later ones. The later recordings are returned
-/// by container id.
-pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<String, Vec<Container>>) {
+/// Separates the earliest recording of each container from the later ones.
+pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<Identity, Vec<Container>>) {
     containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
-    let (mut firsts, mut others): (Vec<Container>, BTreeMap<String, Vec<Container>>) = Default::default();
+    let (mut firsts, mut seen, mut others) = (Vec::new(), BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
     for container in containers {
-        // A containerd id (`NAMESPACE/NAME`) is only a name: the same id on two hosts means two containers.
-        let is_same = |first: &&Container| first.id == container.id && !container.id.contains('/');
-        if firsts.last().filter(is_same).is_some() {
-            others.entry(container.id.clone()).or_default().push(container);
-        } else {
-            firsts.push(container);
+        match seen.replace(container.identity()) {
+            Some(identity) => others.entry(identity).or_default().push(container),
+            None => firsts.push(container),
         }
     }
     (firsts, others)

@@ -1,6 +1,6 @@
 //! One collector's recording of a container, built event by event.
 
-use super::attributes::Attributes;
+use super::description::Description;
 use super::duplicates::DuplicateDetector;
 use super::names::Names;
 use super::reused_ids::{ReuseDetector, can_be_reused};
@@ -9,8 +9,8 @@ use crate::collector::watch::Watch;
 use crate::interval::Interval;
 use crate::runs::life::Life;
 use crate::runs::life_events::LifeEvents;
-use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, MISSING, REFUSED_AT};
-use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
+use e2l_ledger::attributes::{CREATED, REFUSED_AT};
+use e2l_ledger::event::labels::{Placement, RESERVED};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 use e2l_ledger::{Action, Digest};
@@ -39,6 +39,19 @@ pub struct EventRef {
     pub block_time_nano: i64,
 }
 
+/// Identifies a container across collectors. Identities are ordered by id.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Identity(String, Holder);
+
+/// Which of the containers that have had an id is meant.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Holder {
+    Only,
+    CreatedAt(i64),
+    /// The collector's name, and the height and index of its first event.
+    RecordedAt(String, (u64, u32)),
+}
+
 /// A *recording*: one container, as the events of one collector show it.
 #[derive(Debug, Clone)]
 pub struct Container {
@@ -47,9 +60,9 @@ pub struct Container {
     /// The collector that made this recording.
     pub recorder: Recorder,
     pub(crate) life_events: LifeEvents,
-    /// The attributes of the first event that has the container's image, plus the labels that the actors
-    /// agreed on later.
-    described: Attributes,
+    described: Description,
+    /// When a containerd container was created, if an event says so.
+    pub(crate) created: Option<i64>,
     pub(super) names: Names,
     /// Height and index of the first event.
     begun: (u64, u32),
@@ -86,7 +99,8 @@ impl Container {
             id,
             recorder,
             life_events: LifeEvents::default(),
-            described: Attributes::default(),
+            described: Description::default(),
+            created: None,
             size: EMPTY,
             names: Names::default(),
             begun,
@@ -122,23 +136,12 @@ impl Container {
                 return;
             }
         }
-        let completes = Action::of(&event.action) == Action::Relabel && self.described.get(MISSING).is_some();
-        if (self.described.is_empty() || completes) && event.attributes.contains_key("image") {
-            self.described = Attributes::of(&event.attributes);
-            self.size += self.described.size();
-        } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
-            // Keep each known label with its value, even if the actors no longer record that label, because
-            // earlier days are still billed by it.
-            let mut all = event.attributes.clone();
-            all.retain(|name, _| !is_always_recorded(name));
-            all.extend(
-                self.described
-                    .iter()
-                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
-            );
-            let before = std::mem::replace(&mut self.described, Attributes::of(&all));
-            self.size += self.described.size() - before.size();
-        }
+        self.size -= self.described.size();
+        self.described.note(event);
+        self.size += self.described.size();
+        self.created = self
+            .created
+            .or_else(|| event.attributes.get(CREATED)?.parse().ok());
         self.size += self.names.note(event);
     }
 
@@ -149,10 +152,13 @@ impl Container {
         self.size += ENTRY_BYTES;
     }
 
-    /// Returns whether the whole history must be read and preprocessed, because of a reused id, duplicates or
-    /// reordered events.
+    /// Returns whether the whole history must be read and preprocessed, because of a reused id, duplicates,
+    /// reordered events or a clock that was set.
     pub(crate) fn needs_history(&self) -> bool {
-        self.has_reused_id || self.duplicates.may_have_duplicates || self.has_refused_event
+        self.has_reused_id
+            || self.duplicates.may_have_duplicates
+            || self.has_refused_event
+            || self.life_events.is_clock_set()
     }
 
     /// Returns whether the recording has all events since the container's creation, and later events cannot
@@ -205,7 +211,31 @@ impl Container {
 
     /// Returns an attribute of the container, such as `image` or a label, with its first recorded value.
     pub fn attribute(&self, name: &str) -> Option<&str> {
-        self.described.get(name)
+        self.described.own.get(name)
+    }
+
+    /// Returns whether the collector could not read the image's labels, so that they may count as the container's.
+    pub fn is_image_unread(&self) -> bool {
+        self.described.is_image_unread()
+    }
+
+    /// Returns the container as it would be if its labels that equal its image's counted; `None` if it has none.
+    pub fn with_doubtful_labels(&self) -> Option<Self> {
+        Some(Self {
+            described: self.described.trusting()?,
+            ..self.clone()
+        })
+    }
+
+    /// Returns what all collectors' recordings of this container have in common, and those of no other container.
+    pub fn identity(&self) -> Identity {
+        // A containerd id is only a name: another host, or a later container, may have the same.
+        let holder = match self.created {
+            _ if !can_be_reused(&self.id) => Holder::Only,
+            Some(nano) => Holder::CreatedAt(nano),
+            None => Holder::RecordedAt(self.recorder.name.clone(), self.begun),
+        };
+        Identity(self.id.clone(), holder)
     }
 
     /// Returns the project and the service that the container belongs to.
@@ -230,14 +260,18 @@ impl Container {
         self.has_id(text) || self.names.contains(text)
     }
 
-    /// Returns whether `text` is the container's id, or an id prefix of at least 12 characters.
+    /// Returns whether `text` is the container's id, with or without containerd's namespace, or an id prefix of at least
+    /// 12 characters.
     pub(super) fn has_id(&self, text: &str) -> bool {
-        self.id == text || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text)
+        self.id == text
+            || self.id.split_once('/').is_some_and(|(_, id)| id == text)
+            || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text)
     }
 
     /// Returns the container's labels, as pairs of key and value.
     pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
         self.described
+            .own
             .iter()
             .filter(|(key, _)| !NO_LABELS.contains(key) && !key.starts_with(RESERVED))
     }

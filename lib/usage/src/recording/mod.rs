@@ -8,6 +8,7 @@
 pub mod attributes;
 pub mod combine;
 pub mod container;
+mod description;
 pub mod duplicates;
 pub mod event_order;
 pub mod exclusions;

@@ -34,7 +34,9 @@ impl Life {
             .map(|(at, _)| at)
             .collect();
         for run in other.runs.iter().filter(|run| run.time.to > last) {
-            let is_same = |own: &Run| is_same_run(own, run);
+            let is_same = |own: &Run| {
+                is_same_run(own, run) || self.lacks_start_times && own.time.contains(run.time.from)
+            };
             let same = open.iter().position(|at| self.runs.get(*at).is_some_and(is_same));
             match same.and_then(|same| self.runs.get_mut(open.remove(same))) {
                 Some(own) => {
@@ -57,7 +59,7 @@ impl Life {
     /// If this collector cannot confirm that its open run continues, but another collector of the same actor
     /// is certain of that run, marks the run time as certain. The run's pauses stay uncertain.
     fn confirm_open_run(&mut self, other: &Self) {
-        let open = self.runs.last().filter(|run| run.end == End::Open);
+        let open = self.open_run();
         let Some(run) = open.and_then(|open| other.runs.iter().find(|run| is_same_run(open, run))) else {
             return;
         };

@@ -20,6 +20,8 @@ pub enum End {
     /// The run has ended, but no event says when. It counts up to the last time the container is known to
     /// have run.
     Unknown,
+    /// The container engine's clock was set. The run goes on as another [`Run`], by the new clock.
+    ClockSet,
     /// The end of the container's process was recorded.
     Ended {
         /// The exit code, if it was recorded.
@@ -43,6 +45,8 @@ pub struct Run {
     /// How many restarts this run's start counts as: usually 0 for a container's first run, and 1 for later
     /// runs. The number is higher if Kubernetes has counted restarts that were not recorded.
     pub restarts: u32,
+    /// Whether this is the part of a run after [`End::ClockSet`]. It then counts as no start.
+    pub is_continued: bool,
 }
 
 impl Run {
@@ -72,6 +76,8 @@ pub enum Uncertainty {
     LimitsNotRead,
     /// The collector may have missed the end of the run, and cannot ask the container engine.
     Unconfirmed,
+    /// The container engine's clock was set.
+    ClockSet,
 }
 
 impl Uncertainty {
@@ -91,6 +97,7 @@ impl Uncertainty {
             Self::ReadLate,
             Self::LimitsNotRead,
             Self::Unconfirmed,
+            Self::ClockSet,
         ];
         plain
             .into_iter()
@@ -108,6 +115,7 @@ impl Uncertainty {
             Self::ReadLate => "limits read late".to_owned(),
             Self::LimitsNotRead => "limits not read".to_owned(),
             Self::Unconfirmed => "a collector cannot confirm a run".to_owned(),
+            Self::ClockSet => "a clock was set".to_owned(),
             Self::Gap(kind) => format!("gap: {kind}"),
             Self::Contradicted(collector) => format!("contradicted by {collector}"),
         }
@@ -123,6 +131,7 @@ impl fmt::Display for Uncertainty {
             Self::ReadLate => f.write_str("limits were changed before the collector could read them"),
             Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
             Self::Unconfirmed => f.write_str("a collector cannot confirm that a container still runs"),
+            Self::ClockSet => f.write_str("a container engine's clock was set"),
             Self::Gap(kind) => f.write_str(match kind {
                 GapKind::Unread => "a collector has missed events",
                 GapKind::Dropped => "a collector had no room for events",
@@ -164,6 +173,9 @@ pub struct Life {
     pub runs: Vec<Run>,
     /// The intervals in which it is uncertain whether the container ran.
     pub unknown: Vec<Unknown>,
+    /// The intervals that a clock has shown once more after it was set back, and in which the container ran both
+    /// times, or may have. The highest quantities count them again.
+    pub repeated: Vec<Interval>,
     /// The intervals in which it is uncertain whether the container was paused. Host-wide gaps are not listed
     /// here: see `runs_with_gaps`.
     pub unknown_pauses: Vec<Unknown>,
@@ -181,12 +193,26 @@ pub struct Life {
     pub other_limits: Vec<OtherLimits>,
     /// Whether the container was removed, so that its life is complete.
     pub is_removed: bool,
+    /// Whether its container engine reports no start times, so that each collector dates a run that it has not seen
+    /// start from when it found it.
+    pub lacks_start_times: bool,
 }
 
 impl Life {
     /// Returns the merged intervals in which it is uncertain whether the container ran, ascending.
     pub(crate) fn unknown_times(&self) -> Vec<Interval> {
         merged(self.unknown.iter().map(|unknown| unknown.time).collect())
+    }
+
+    /// Returns the run that has not ended, if there is one. It is the last run, unless a clock was set back.
+    pub fn open_run(&self) -> Option<&Run> {
+        let is_clock_set = self.runs.iter().any(|run| run.is_continued);
+        let candidates = if is_clock_set { usize::MAX } else { 1 };
+        self.runs
+            .iter()
+            .rev()
+            .take(candidates)
+            .find(|run| run.end == End::Open)
     }
 
     /// Returns the time since which the collector cannot confirm that `run` continues, in nanoseconds since
@@ -202,10 +228,11 @@ impl Life {
         Some(uncertain.time.from)
     }
 
-    /// If the last run has not ended, marks its time after `since` as [`Uncertainty::Unconfirmed`].
+    /// If a run has not ended, marks its time after `since` as [`Uncertainty::Unconfirmed`].
     pub(crate) fn mark_unconfirmed(&mut self, since: i64) {
-        let open = self.runs.last().filter(|run| run.end == End::Open);
-        let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
+        let time = self
+            .open_run()
+            .and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
         self.unknown.extend(time.map(|time| Unknown {
             time,
             why: Uncertainty::Unconfirmed,

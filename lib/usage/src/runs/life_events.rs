@@ -1,16 +1,20 @@
 //! Derives a container's [`Life`] from its events (docs/spec/billing.md, "Runs").
 
+mod clock_steps;
+
 use super::chunked_list::{ChunkPosition, ChunkedList};
 use super::life::{End, Life, Run, Uncertainty, Unknown};
 use super::limits::LimitHistory;
 use crate::collector::watch::{Loss, Watch};
 use crate::interval::{Interval, LedgerPlace, merged};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::RESTART_COUNT;
+use e2l_ledger::attributes::{ANY_RUN, CREATED, RESTART_COUNT, RUN, STEPPED};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+
+pub(crate) use clock_steps::clock_step;
 
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
 /// of 0.66 s were measured. The delay matters only if the collector could not get the exact time by
@@ -70,10 +74,14 @@ struct ReportedRun {
 enum GapEffect {
     /// Whether the container ran.
     Run,
+    /// Like `Run`, but signs of life within the gap do not shorten it.
+    AnyRun,
     /// Whether the container was paused.
     Pause,
     /// The container's limits.
     Limits,
+    /// Whether the container ran, even during an exact run: a time may be by the clock before it was set.
+    Clock,
 }
 
 /// A gap in one container's history.
@@ -121,6 +129,15 @@ pub struct LifeEvents {
     found_running: Vec<i64>,
     /// Kubernetes's restart count for each run, keyed by the run's start.
     restart_counts: BTreeMap<i64, u32>,
+    /// The start of the run that the events have reported last.
+    newest: Option<Moment>,
+    /// The id of that run, while it goes on. Set only for containerd.
+    process: Option<String>,
+    /// The events before each time that the container engine's clock was set, oldest first. The other fields have only
+    /// the later events, except for `limits`.
+    earlier: Vec<LifeEvents>,
+    /// If a run went on when the clock was last set: its start, and that moment by the new clock.
+    continued: Option<(Moment, i64)>,
 }
 
 impl LifeEvents {
@@ -148,13 +165,15 @@ impl LifeEvents {
                 self.limits.note_update(event);
             }
             Action::Destroy => self.removed = Some(event.time_nano),
+            Action::Clock => self.set_clock(event),
             _ => {}
         }
         if is_sign_of_life(&event.action) {
             // Prefer the inspected start: the process may have ended before the container engine reported the
             // start.
             let started = facts.started_nano.filter(|_| action == Action::Start);
-            self.alive.push(started.unwrap_or(event.time_nano));
+            self.alive
+                .push(started.map_or(event.time_nano, |nano| self.part_start(nano)));
         }
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
             // Limits that were read during a run apply from the start of that run.
@@ -189,6 +208,13 @@ impl LifeEvents {
 
     fn note_gap(&mut self, event: &Event) {
         let gap = report::Gap::from_attributes(&event.attributes);
+        if let Some(time) = gap.time().filter(|_| event.attributes.contains_key(STEPPED)) {
+            return self.gaps.push(Gap {
+                time: Interval::new(time.start, time.end),
+                why: Uncertainty::ClockSet,
+                effect: GapEffect::Clock,
+            });
+        }
         match gap.action.as_deref().map(Action::of) {
             Some(Action::Die) => self.lost_end = Some(event.time_nano),
             Some(Action::Start) => self.lost_end = None,
@@ -202,14 +228,18 @@ impl LifeEvents {
                 gap.to.unwrap_or(event.time_nano),
             ),
             why: Uncertainty::Gap(gap.kind()),
-            effect: GapEffect::Run,
+            effect: if event.attributes.contains_key(ANY_RUN) {
+                GapEffect::AnyRun
+            } else {
+                GapEffect::Run
+            },
         });
         self.after_gap = true;
     }
 
     /// Returns the number of recorded runs.
     pub(crate) fn run_count(&self) -> u64 {
-        self.runs.iter().count() as u64
+        self.eras().map(|era| era.runs.iter().count() as u64).sum()
     }
 
     /// Returns whether every recorded run has ended, so that later events cannot change any of them.
@@ -234,6 +264,7 @@ impl LifeEvents {
         // Include the gaps too: an event which shows that the container ran within a gap shortens that gap.
         let gaps = self.gaps.iter().filter(|gap| gap.effect == GapEffect::Run);
         times.extend(gaps.map(|gap| gap.time));
+        times.extend(self.earlier.iter().flat_map(Self::uncertain_times));
         times
     }
 
@@ -250,8 +281,16 @@ impl LifeEvents {
 
     fn start(&mut self, event: &Event, facts: &Facts) {
         let open = self.open;
-        let started = Moment::of(facts.started_nano, event);
-        self.begin(started);
+        let started = Moment::of(facts.started_nano.map(|nano| self.part_start(nano)), event);
+        // containerd reports no start time, so a collector that has lost its spool names the run by its process.
+        let process = event
+            .attributes
+            .get(RUN)
+            .filter(|_| event.attributes.contains_key(CREATED));
+        if process.is_none() || started.is_exact || self.process.as_ref() != process {
+            self.begin(started);
+        }
+        self.process = process.cloned();
         let count = event
             .attributes
             .get(RESTART_COUNT)
@@ -279,6 +318,7 @@ impl LifeEvents {
             // The correction may disturb the order slightly. The runs are sorted again at the end.
             Some(known) => known.started.correct(started),
             None => {
+                self.newest = Some(started);
                 let at = self.runs.partition_point(|run| run.started.nano <= started.nano);
                 self.runs.insert(at, ReportedRun { started, ended: None });
                 self.open += 1;
@@ -288,6 +328,7 @@ impl LifeEvents {
 
     fn end(&mut self, event: &Event, facts: &Facts) {
         let ended = Moment::of(facts.finished_nano, event);
+        self.process = None;
         let end = End::Ended {
             // If the container was inspected too late to get the exit code, use the event's attribute,
             // although a container label named `exitCode` can forge that.
@@ -296,14 +337,15 @@ impl LifeEvents {
                 .or_else(|| event.attributes.get("exitCode")?.parse().ok()),
             oom_killed: facts.oom_killed == Some(true),
         };
-        if let Some(started) = facts.started_nano {
+        let started = facts.started_nano.map(|nano| self.part_start(nano));
+        if let Some(started) = started {
             // Inspection gives both the start and the end of the run.
             self.begin(Moment {
                 nano: started,
                 is_exact: true,
             });
         }
-        let named = facts.started_nano.and_then(|started| self.started_at(started));
+        let named = started.and_then(|started| self.started_at(started));
         let open = || match self.open {
             0 => None,
             _ => self.runs.last_open(|run| run.ended.is_none()),
@@ -364,7 +406,7 @@ impl LifeEvents {
     /// it. The event right after a gap says what changed within the gap.
     fn explain_gap(&mut self, effect: GapEffect) {
         if self.after_gap
-            && let Some(gap) = self.gaps.last_mut()
+            && let Some(gap) = self.gaps.iter_mut().rfind(|gap| gap.effect != GapEffect::Clock)
         {
             gap.effect = effect;
         }
@@ -388,6 +430,18 @@ impl LifeEvents {
     /// collector.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
+        let mut life = self.runs_by_one_clock(id, watch, held);
+        if let Some(since) = watch.unconfirmed_since(id) {
+            life.mark_unconfirmed(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
+        }
+        self.add_earlier(&mut life, id, watch);
+        life.mark_uncertain_pauses(watch);
+        life.set_limits(self.limits, watch);
+        life
+    }
+
+    /// Derives the runs since the clock was last set. `held` is when the id belonged to this container.
+    fn runs_by_one_clock(&mut self, id: &str, watch: &Watch, held: RangeInclusive<i64>) -> Life {
         self.extend_first_gap(watch);
         // If the container was found running after its removal, ignore the removal. A collector that is
         // connected to the wrong container engine infers false removals.
@@ -407,25 +461,27 @@ impl LifeEvents {
         self.alive.sort_unstable();
         let mut life = Life {
             is_removed: self.removed.is_some(),
+            lacks_start_times: id.contains('/'),
             ..Life::default()
         };
         let mut after = i64::MIN;
         let runs = self.sorted_runs();
         for (at, run) in runs.iter().enumerate() {
             let next = runs.get(at + 1).map(|next| next.started.nano);
+            let is_continued = self.continued.is_some_and(|(_, since)| since == run.started.nano);
             let run = Run {
-                restarts: self.restarts(run, life.runs.last()),
+                restarts: if is_continued {
+                    0
+                } else {
+                    self.restarts(run, life.runs.last())
+                },
+                is_continued,
                 ..self.run(run, (after, next), watch, &mut life.unknown)
             };
             after = run.time.to;
             life.runs.push(run);
         }
         self.settle_gaps(&mut life);
-        if let Some(since) = watch.unconfirmed_since(id) {
-            life.mark_unconfirmed(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
-        }
-        life.mark_uncertain_pauses(watch);
-        life.set_limits(self.limits, watch);
         life
     }
 
@@ -438,6 +494,7 @@ impl LifeEvents {
         ) {
             (Some(count), Some(Some(before))) => count.saturating_sub(before).max(1),
             (_, Some(_)) => 1,
+            (_, None) if self.earlier.iter().any(|era| era.newest.is_some()) => 1,
             (Some(count), None) if self.is_from_creation => count,
             // The history lacks the container's creation. Any further restarts happened before the collector
             // was recording, so count at most one.
@@ -512,6 +569,7 @@ impl LifeEvents {
             // No run outlasts the start of the next.
             pauses: self.pauses_within(Interval::new(time.from, next.unwrap_or(i64::MAX).min(time.to))),
             restarts: 0,
+            is_continued: false,
         }
     }
 
@@ -615,6 +673,15 @@ impl LifeEvents {
                     life.unknown_limits.push(uncertain(gap.time));
                     continue;
                 }
+                GapEffect::AnyRun => {
+                    life.unknown
+                        .extend(gap.time.without(&certain).into_iter().map(uncertain));
+                    continue;
+                }
+                GapEffect::Clock => {
+                    life.unknown.push(uncertain(gap.time));
+                    continue;
+                }
             }
             // If a run was in progress when the gap began, it is certain up to the last time the container is
             // known to have run.
@@ -635,7 +702,7 @@ impl LifeEvents {
 pub(crate) fn is_sign_of_life(action: &str) -> bool {
     matches!(
         Action::of(action),
-        Action::Start | Action::Pause | Action::Unpause | Action::Running
+        Action::Start | Action::Pause | Action::Unpause | Action::Running | Action::Clock
     ) || is_probe(action)
 }
 

@@ -3,12 +3,16 @@
 use super::share::Share;
 use crate::interval::Interval;
 use e2l_ledger::Action;
+use e2l_ledger::attributes::POD_SHARE;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
 /// The longest time between the inspection of a container and the `received_nano` of the event that carries
 /// the result, in nanoseconds.
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
+
+/// Most earlier readings that new limits replace after a clock was set back. It bounds the time that a history takes.
+const MAX_OUTDATED: usize = 256;
 
 /// A time, and the container's own limits starting at that time. `None` stands for unknown limits.
 pub type LimitsSince = (i64, Option<Share>);
@@ -56,6 +60,8 @@ pub struct LimitHistory {
     unread_until: Option<i64>,
     /// Whether an `update` came without limits.
     pub has_unread_update: bool,
+    /// Whether the clock was set back, so that newer limits can have an earlier time.
+    pub is_clock_set_back: bool,
 }
 
 impl LimitHistory {
@@ -63,16 +69,27 @@ impl LimitHistory {
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let action = Action::of(&event.action);
         let is_update = action == Action::Update;
-        if is_update {
+        // A share of a pod's limits is computed for the event's time, and not read afterwards.
+        let is_share = event.attributes.contains_key(POD_SHARE);
+        if is_update && !is_share {
             self.forget_read_after(event.time_nano, limits);
         }
         let reading = LimitReading {
             since,
             limits: Some(limits.clone()),
             read: event.received_nano,
-            is_change: is_update || self.readings.is_empty(),
+            is_change: is_update || is_share || self.readings.is_empty(),
             is_late: action == Action::Start && event.observation == Observation::Inferred,
         };
+        if self.is_clock_set_back && !reading.is_late {
+            let outdated = self
+                .readings
+                .iter_mut()
+                .rev()
+                .take(MAX_OUTDATED)
+                .filter(|older| older.since > since);
+            outdated.for_each(|older| older.since = since);
+        }
         self.late.extend(reading.is_late.then(|| LimitReading {
             since: since.max(reading.read),
             is_change: false,

@@ -1,12 +1,12 @@
-//! Only agreed labels are recorded, and never those of an image.
+//! Only agreed labels are recorded, and none counts that may be an image's.
 
-use super::{agree, draft, usage, wait_for};
+use super::{FOREVER, agree, draft, reporting_often, settle, usage, wait_for, words};
 use e2l_tests::{
-    CollectorProcess, ContainerdEngine, IMAGE_LABEL, Network, PodmanEngine, PrivateEngine, TestEngine,
+    CollectorProcess, ContainerdEngine, IMAGE_LABEL, Network, PodmanEngine, PrivateEngine, TestEngine, said,
+    succeed,
 };
 use serde_json::json;
-
-const FOREVER: [&str; 2] = ["/bin/sleep", "3600"];
+use std::process::Command;
 
 #[test]
 fn a_label_is_recorded_and_billed_by_from_its_agreement_on() {
@@ -52,7 +52,7 @@ fn a_label_is_recorded_and_billed_by_from_its_agreement_on() {
 }
 
 /// The engine's image has [`IMAGE_LABEL`].
-fn records_no_label_of_the_image(engine: &dyn TestEngine) {
+fn counts_no_label_of_the_image(engine: &dyn TestEngine) {
     let (key, _) = IMAGE_LABEL;
     let network = Network::builder().labels(&[key]).start();
     let before = engine.create(&[], &FOREVER);
@@ -63,8 +63,8 @@ fn records_no_label_of_the_image(engine: &dyn TestEngine) {
         engine.start(&engine.create(labels, &FOREVER));
     }
     let starts = wait_for(&network, "start", 3);
-    let values = Vec::from_iter(starts.iter().map(|event| event["attributes"][key].as_str()));
-    assert_eq!(values, [None, None, Some("own")], "{starts:?}");
+    let by_label = usage(&network, &format!("--since 1h --by label:{key}"), "starts");
+    assert_eq!(json!(by_label), json!({ "-": "2", "own": "1" }), "{starts:?}");
     // Every command finds a container by the same start of its id.
     let id = starts[2]["actor_id"].as_str().unwrap();
     let local = id.rsplit('/').next().unwrap();
@@ -81,15 +81,89 @@ fn records_no_label_of_the_image(engine: &dyn TestEngine) {
 }
 
 #[test]
-fn podman_records_no_label_of_the_image() {
-    if let Some(engine) = PodmanEngine::start("podman_records_no_label_of_the_image") {
-        records_no_label_of_the_image(&engine);
+fn podman_counts_no_label_of_the_image() {
+    if let Some(engine) = PodmanEngine::start("podman_counts_no_label_of_the_image") {
+        counts_no_label_of_the_image(&engine);
     }
 }
 
 #[test]
-fn containerd_records_no_label_of_the_image() {
-    if let Some(engine) = ContainerdEngine::start("containerd_records_no_label_of_the_image") {
-        records_no_label_of_the_image(&engine);
+fn containerd_counts_no_label_of_the_image() {
+    if let Some(engine) = ContainerdEngine::start("containerd_counts_no_label_of_the_image") {
+        counts_no_label_of_the_image(&engine);
+    }
+}
+
+#[test]
+fn a_container_whose_label_equals_its_images_is_recorded_and_named_as_unbilled() {
+    let Some(engine) =
+        PrivateEngine::start("a_container_whose_label_equals_its_images_is_recorded_and_named_as_unbilled")
+    else {
+        return;
+    };
+    let network = reporting_often(&["customer"], "containers = [\"label:customer=acme\"]");
+    let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    let first = engine.create(&["customer=acme"], &FOREVER);
+    engine.start(&first);
+    engine.run(&["commit", "--pause=false", &first, "saved:1"]);
+    engine.run(&[
+        "run",
+        "-d",
+        "--network=none",
+        "--name=saved",
+        "--label=customer=acme",
+        "saved:1",
+    ]);
+    wait_for(&network, "start", 2);
+    settle(&network);
+    network.decide(&["chaincode", "propose", "billing"]);
+    agree(&network, "acme", "label:customer=acme", |text| text);
+    assert_eq!(draft(&network, "acme", &[])["lines"][1]["quantity"], "1");
+    let drafted = words(&said(&network.e2l("provider", &["statement", "draft"])));
+    assert!(drafted.contains("may be their image's: saved."), "{drafted}");
+    let rows = network.json("provider", &["tariff", "coverage", "--since", "1h"]);
+    let row = ["selector", "reason", "selected_by"].map(|field| &rows[0][field]);
+    assert_eq!(
+        json!(row),
+        json!(["container=saved", "image-label", ["provider/acme"]]),
+        "{rows}"
+    );
+}
+
+#[test]
+#[ignore = "current engines"]
+fn current_compose_keeps_a_committed_container_in_its_project_and_with_its_label() {
+    let Some(engine) =
+        PrivateEngine::start("current_compose_keeps_a_committed_container_in_its_project_and_with_its_label")
+    else {
+        return;
+    };
+    let network = reporting_often(&["customer"], "containers = [\"project=shop\"]");
+    let file = network.root().join("compose.yaml");
+    let service = "image: live:1, command: /bin/sleep 3600, stop_signal: KILL, network_mode: none, labels: {customer: acme}";
+    std::fs::write(&file, format!("services: {{web: {{{service}}}}}")).unwrap();
+    let compose = |verb: &[&str]| {
+        let mut command = Command::new("docker-compose");
+        command.env("DOCKER_HOST", format!("unix://{}", engine.socket().display()));
+        succeed(command.args(["-p", "shop", "-f"]).arg(&file).args(verb))
+    };
+    engine.run(&["tag", engine.image(), "live:1"]);
+    for round in 1..=2 {
+        let collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+        compose(&["up", "-d"]);
+        engine.run(&["commit", "shop-web-1", "live:1"]);
+        compose(&["down"]);
+        wait_for(&network, "destroy", round);
+        settle(&network);
+        collector.stop(&network);
+    }
+    network.decide(&["chaincode", "propose", "billing"]);
+    for (name, selector) in [("shop", "project=shop"), ("acme", "label:customer=acme")] {
+        agree(&network, name, selector, |text| text);
+        assert_eq!(
+            draft(&network, name, &[])["lines"][1]["quantity"],
+            "2",
+            "{selector}"
+        );
     }
 }

@@ -65,7 +65,7 @@ fn podmans_probes_are_counted() {
     let network = Network::start(1);
     let _collector = CollectorProcess::of_source(&network, 1, &engine.source());
     engine.run_with_health_check("web");
-    (0..5).for_each(|_| engine.podman(&["healthcheck", "run", "web"]));
+    (0..5).for_each(|_| drop(engine.podman(&["healthcheck", "run", "web"])));
     engine.exec("web", 3);
     engine.end("web");
     let (actions, probes) = recorded(&network);

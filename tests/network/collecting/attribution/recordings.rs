@@ -147,3 +147,18 @@ fn podmans_events_are_replayed_from_utf_16_with_every_exec() {
     let died = events.iter().find(|event| event["action"] == "die").unwrap();
     assert_eq!(died["attributes"]["exitCode"], "137");
 }
+
+#[test]
+fn an_unreadable_recording_always_fails() {
+    let network = Network::start(1);
+    let file = network.root().join("recording");
+    std::fs::write(&file, "no event\n").unwrap();
+    let source = format!("replay:{}", file.display());
+    for _ in 0..40 {
+        let status = network
+            .starting_collector(1, &["--source", &source, "--exit-when-done"])
+            .wait()
+            .unwrap();
+        assert_eq!(status.code(), Some(1), "{}", network.collector_log(1));
+    }
+}

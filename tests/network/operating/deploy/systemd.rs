@@ -1,7 +1,7 @@
 //! `deploy/systemd`, on three Debian machines. Each is a container whose first process is systemd.
 
 use super::{ACTORS, Artefacts, VERSION, kept, wait_for_first_event};
-use e2l_tests::{Background, TIMEOUT, succeed, wait_until};
+use e2l_tests::{Background, PodmanEngine, TIMEOUT, TestEngine, repository, succeed, wait_until};
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 
@@ -14,7 +14,8 @@ struct Machines {
 }
 
 impl Machines {
-    fn boot(fixture: &Artefacts) -> Self {
+    /// Each has the socket of `podman` as `/podman.sock`.
+    fn boot(fixture: &Artefacts, podman: &PodmanEngine) -> Self {
         // The release of this machine, for whose C library the programs are built.
         let script = r#"[ -e "$0.tar" ] || {
             command -v debootstrap || apt-get install -y debootstrap
@@ -33,11 +34,12 @@ impl Machines {
             .run(&["import", &format!("{}.tar", root.display()), name]);
         fixture.docker.run(&["network", "create", name]);
         let (work, dist) = (fixture.work.path().display(), fixture.dist.display());
+        let podman = podman.socket().display();
         for actor in ACTORS {
             let line = format!(
                 "run -d --name {name}-{actor} --hostname {actor} --network {name} --network-alias {actor} -e container=docker \
                  --cap-add SYS_ADMIN --cgroupns private --security-opt apparmor=unconfined --tmpfs /run --tmpfs /run/lock \
-                 -v {SOCKET}:/run/docker.sock -v {work}:{work} -v {dist}:{dist}:ro {name} /lib/systemd/systemd"
+                 -v {SOCKET}:/run/docker.sock -v {podman}:/podman.sock -v {work}:{work} -v {dist}:{dist}:ro {name} /lib/systemd/systemd"
             );
             fixture.docker.run(&Vec::from_iter(line.split_whitespace()));
             let group = std::fs::metadata(SOCKET).unwrap().gid();
@@ -79,7 +81,10 @@ fn packages_install_start_upgrade_and_purge() {
     let Some(fixture) = Artefacts::start("packages_install_start_upgrade_and_purge") else {
         return;
     };
-    let machines = Machines::boot(&fixture);
+    let Some(podman) = PodmanEngine::start("packages_install_start_upgrade_and_purge") else {
+        return;
+    };
+    let machines = Machines::boot(&fixture, &podman);
     let mut screens = ACTORS
         .map(|actor| Background::start(&mut machines.shell(actor, &fixture.screen("systemd", actor, actor))));
     let run_container = |name: &str| {
@@ -140,6 +145,24 @@ fn packages_install_start_upgrade_and_purge() {
         run_container("later");
         (transactions() != recorded).then_some(())
     });
+
+    let page = std::fs::read_to_string(repository().join("deploy/systemd/README.md")).unwrap();
+    let script = page.split("```sh\n").nth(2).unwrap().split("```").next().unwrap();
+    for (directory, owner) in [("/run/podman", 0), ("/run/user/1000/podman", 1000)] {
+        run(&format!(
+            "systemctl stop 'e2l-engine@*.socket'; rm -f /var/lib/e2l/collector/collector.toml
+            install -d -m 700 -o {owner} {directory}; ln -s /podman.sock {directory}/podman.sock
+            {}",
+            script.replace("/run/podman", directory)
+        ));
+        let id = podman.create(&[], &["/bin/sleep", "3600"]);
+        podman.start(&id);
+        wait_until("Podman's container is recorded", TIMEOUT, || {
+            run(&format!("e2l history {id} || true"))
+                .contains("start")
+                .then_some(())
+        });
+    }
 
     let state = "cd /var/lib/e2l; sha256sum */*.key peer/genesis.json; ls -d peer/data/ledger/CURRENT collector/spool";
     let kept = run(state);

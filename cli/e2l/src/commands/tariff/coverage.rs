@@ -8,7 +8,7 @@ use crate::reading::history::Reader;
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::{BilledRuns, BillingError, Coverage, Fate, TariffName, Unbilled};
-use e2l_usage::{Container, EVENTS_CONTRACT, End, Gathered, Interval, Question, Recorder};
+use e2l_usage::{Container, EVENTS_CONTRACT, Gathered, Interval, Question, Recorder};
 use serde_json::json;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,8 +110,10 @@ impl Report {
                 };
                 *sum += u128::from(nano);
             }
-            let open = life.runs.last().filter(|run| run.end == End::Open);
-            if let Some(run) = open.filter(|run| run.time.to < end.saturating_sub(SILENT_FOR)) {
+            if let Some(run) = life
+                .open_run()
+                .filter(|run| run.time.to < end.saturating_sub(SILENT_FOR))
+            {
                 let (count, until) = report.silent.entry(container.recorder.clone()).or_default();
                 (*count, *until) = (*count + 1, run.time.to.max(*until));
             }
@@ -215,6 +217,7 @@ fn selector(container: &Container) -> String {
 fn in_words(why: Unbilled) -> &'static str {
     match why {
         Unbilled::NoTariff => "no tariff",
+        Unbilled::ImageLabel => "none: image's label",
         Unbilled::Late => "none: recorded late",
         Unbilled::Excluded => "none: excluded",
         Unbilled::Unconfirmed => "none: unconfirmed",

@@ -110,6 +110,13 @@ fn warn(session: &Session, findings: &Findings, when: &str) {
     if !findings.unread_images.is_empty() {
         session.warn(&format!("the collector could not read the images of these containers, so an image's label may have selected them: {}", some_of(findings.unread_images.iter())));
     }
+    if !findings.doubtful_labels.is_empty() {
+        session.warn(&format!(
+            "these containers are not billed, because the label that would select them may be their image's: {}. \
+             If they are the customer's, select them with container=NAME",
+            some_of(findings.doubtful_labels.iter())
+        ));
+    }
     for (service, projects) in &findings.shared_services {
         let (service, projects) = (
             sanitise(service),

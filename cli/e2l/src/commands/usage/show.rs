@@ -268,7 +268,7 @@ fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> T
             Cell::from(match run.end {
                 End::Open => "-".to_owned(),
                 End::Unknown => format!(">{}", stamp(run.time.to)),
-                End::Ended { .. } => stamp(run.time.to),
+                End::Ended { .. } | End::ClockSet => stamp(run.time.to),
             }),
             Cell::from(match run.end {
                 End::Unknown => format!(">{}", clock(run.time.length().into())),
@@ -310,6 +310,7 @@ fn end(end: End) -> String {
     match end {
         End::Open => "runs".to_owned(),
         End::Unknown => "not known".to_owned(),
+        End::ClockSet => "clock was set".to_owned(),
         End::Ended {
             exit_code,
             oom_killed,

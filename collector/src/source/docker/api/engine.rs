@@ -5,6 +5,7 @@ use super::endpoint::Endpoint;
 use super::error::{EngineError, Fault};
 use super::http;
 use crate::base::clock::{Ahead, now_nano};
+use crate::source::common::clock_watch::EngineClock;
 use crate::source::common::identity::{EngineHost, EngineIdentity};
 use bollard::models::{SystemInfo, SystemVersion};
 use jiff::Timestamp;
@@ -33,6 +34,14 @@ pub async fn manages(endpoint: &Endpoint) -> Result<bool, EngineError> {
 async fn info(endpoint: &Endpoint) -> Result<SystemInfo, EngineError> {
     let answer = async { endpoint.client()?.info().await };
     answer.await.map_err(|error| Fault::from(error).of("/info"))
+}
+
+impl EngineClock for Endpoint {
+    async fn ahead(&self) -> Option<Ahead> {
+        let before = now_nano();
+        let shown = nano(info(self).await.ok()?.system_time.as_deref())?;
+        Some(Ahead::shown_between(shown, before, now_nano()))
+    }
 }
 
 fn host(info: &SystemInfo, dialect: Dialect) -> EngineHost {
@@ -83,7 +92,7 @@ impl Engine {
         if answer.as_ref().is_err_and(EngineError::is_timeout)
             && endpoint.is_local()
             && let Ok(ping) = http::within(http::get(endpoint, "/_ping")).await
-            && ping.headers().contains_key("Libpod-API-Version")
+            && http::is_from_podman(&ping)
         {
             let unknown = Self::from_answers(SystemVersion::default(), &SystemInfo::default(), 0, 0);
             return Ok(Self {

@@ -39,12 +39,35 @@ pub async fn trimmed_json<T: DeserializeOwned>(
     path: &str,
     kept: BoundedJson,
 ) -> Result<T, EngineError> {
-    let text = text(endpoint, path, kept).await.map_err(|fault| fault.of(path))?;
-    serde_json::from_slice(&text).map_err(|error| Fault::from(error).of(path))
+    Ok(answer(endpoint, path, kept).await?.0)
 }
 
-async fn text(endpoint: &Endpoint, path: &str, mut text: BoundedJson) -> Result<BytesMut, Fault> {
-    let mut body = within(open(endpoint, path)).await?;
+/// Like [`trimmed_json`], but also returns whether Podman has answered.
+///
+/// # Errors
+/// As for [`json`].
+pub async fn answer<T: DeserializeOwned>(
+    endpoint: &Endpoint,
+    path: &str,
+    kept: BoundedJson,
+) -> Result<(T, bool), EngineError> {
+    let read = async {
+        let response = within(get(endpoint, path)).await?;
+        let is_podman = is_from_podman(&response);
+        Ok((
+            serde_json::from_slice(&text(response.into_body(), kept).await?)?,
+            is_podman,
+        ))
+    };
+    read.await.map_err(|fault: Fault| fault.of(path))
+}
+
+/// Returns whether a response is Podman's.
+pub fn is_from_podman(response: &Response<Incoming>) -> bool {
+    response.headers().contains_key("Libpod-API-Version")
+}
+
+async fn text(mut body: Incoming, mut text: BoundedJson) -> Result<BytesMut, Fault> {
     while let Some(data) = within(next(&mut body)).await? {
         text.push(&data);
         if text.len() > MAX_ANSWER {

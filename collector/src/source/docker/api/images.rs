@@ -29,6 +29,14 @@ struct Config {
 
 impl Images for DockerImages {
     async fn labels(&mut self, image: Image<'_>) -> Result<Labels, String> {
+        // Podman's infra containers, and those that run from a directory, have no image.
+        if image.name.is_empty()
+            && image
+                .digest
+                .is_none_or(|digest| digest.trim_start_matches("sha256:").is_empty())
+        {
+            return Ok(Labels::new());
+        }
         let path = format!("/images/{}/json", image.digest.unwrap_or(image.name));
         match http::json::<Inspection>(&self.engine, &path).await {
             Ok(answer) => {

@@ -7,8 +7,9 @@ use super::bounded_json::LEFT_OUT;
 use super::endpoint::Endpoint;
 use super::engine::nano;
 use super::error::{EngineError, Fault};
-use super::http;
+use super::{http, libpod};
 use crate::reconcile::{Inspected, InspectedService, Phase, RunMark};
+use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::engine_event::of_labels;
 use e2l_ledger::event::{Event, EventKind, Facts, Resources};
 use serde::Deserialize;
@@ -22,6 +23,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest accepted delay between a container's start or end and its event, in nanoseconds. It allows for a
 /// container engine that was stopped in between.
 const MAX_EVENT_DELAY: i64 = 600_000_000_000;
+/// Longest delay between the end of a checkpoint or a restore and Podman's event, in nanoseconds.
+const CHECKPOINT_DELAY: i64 = 60_000_000_000;
 /// How often an inspection is retried if its response is unreadable. Podman's responses are unreadable during
 /// the cleanup after a container's exit, which takes seconds on a busy host.
 const TRIES: u32 = 60;
@@ -39,15 +42,22 @@ pub fn needs_facts(event: &Event) -> bool {
 
 /// Returns whether a container event with this action (in Docker's naming) needs an inspection.
 pub fn action_needs_facts(action: &[u8]) -> bool {
-    matches!(action, b"create" | b"start" | b"die" | b"update")
+    matches!(
+        action,
+        b"create" | b"start" | b"die" | b"update" | b"checkpoint" | b"restore"
+    )
 }
 
 /// Inspects an event's container, with retries and a timeout. Returns `None` if the container is gone.
 ///
 /// # Errors
 /// The request is refused or times out. The event is then recorded without facts.
-pub async fn inspect_for_event(engine: &Endpoint, id: &str) -> Result<Option<Inspected>, EngineError> {
-    let answer = timeout(TIMEOUT, inspect_until_settled(engine, id)).await;
+pub async fn inspect_for_event(
+    engine: &Endpoint,
+    health: &EngineHealth,
+    id: &str,
+) -> Result<Option<Inspected>, EngineError> {
+    let answer = timeout(TIMEOUT, inspect_until_settled(engine, health, id)).await;
     match answer.unwrap_or_else(|_| Err(Fault::Silent(TIMEOUT).of(&path_of(id)))) {
         Ok(seen) => Ok(Some(seen)),
         // A container run with `--rm` may be removed before it is inspected.
@@ -58,10 +68,14 @@ pub async fn inspect_for_event(engine: &Endpoint, id: &str) -> Result<Option<Ins
 
 /// Inspects a container, and retries while the response is unreadable. Just after an exit or before a start,
 /// Podman reports transient states that Docker does not have.
-async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
+async fn inspect_until_settled(
+    engine: &Endpoint,
+    health: &EngineHealth,
+    id: &str,
+) -> Result<Inspected, EngineError> {
     let mut tries = 0;
     loop {
-        match inspect(engine, id).await {
+        match inspect(engine, health, id).await {
             Err(error) if error.is_unreadable() && tries < TRIES => {
                 tries += 1;
                 sleep(RETRY_PAUSE).await;
@@ -76,9 +90,10 @@ async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected,
 /// # Errors
 /// The request fails or is refused, the container does not exist, or the response lacks its state or creation
 /// time.
-pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
+pub async fn inspect(engine: &Endpoint, health: &EngineHealth, id: &str) -> Result<Inspected, EngineError> {
     let path = path_of(id);
-    let answer: Inspection = match http::json(engine, &path).await {
+    let (answer, is_podman): (Inspection, _) = match http::answer(engine, &path, BoundedJson::default()).await
+    {
         // If no container has this id, the container engine looks for one with this name. So the failure may
         // be about a different container, and the requested one may be gone.
         Err(error) if error.is_internal() && matches!(is_listed(engine, id).await, Ok(false)) => {
@@ -90,13 +105,46 @@ pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineErr
         let is_listed = is_listed(engine, id).await?;
         return Err(Fault::Namesake { is_listed }.of(&path));
     }
-    answer
+    let mut seen = answer
         .into_inspected(id)
-        .ok_or_else(|| Fault::Incomplete.of(&path))
+        .ok_or_else(|| Fault::Incomplete.of(&path))?;
+    if is_podman {
+        match libpod::complete(engine, &mut seen).await {
+            Ok(()) => health.mark_working(RequestKind::Libpod),
+            Err(error) if error.is_refusal() => health.mark_failing(RequestKind::Libpod, error),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(seen)
 }
 
 fn path_of(id: &str) -> String {
     format!("/containers/{id}/json")
+}
+
+/// Returns `die` for a `checkpoint` that has ended the container's process, and `start` for a `restore` that has begun
+/// one. Podman reports neither, but sends the same events if the container keeps running, or the restore fails.
+pub fn action_of_checkpoint(event: &Event, seen: &Inspected) -> Option<&'static str> {
+    let time = event.time_nano;
+    let just_then = |nano: Option<i64>| {
+        nano.is_some_and(|nano| (0..=CHECKPOINT_DELAY).contains(&time.saturating_sub(nano)))
+    };
+    match event.action.as_str() {
+        // Only Podman's events have this attribute.
+        _ if !event.attributes.contains_key("podId") => None,
+        "checkpoint"
+            if just_then(seen.finished_nano)
+                && (!seen.phase.is_alive() || seen.started_nano > Some(time)) =>
+        {
+            Some("die")
+        }
+        "restore"
+            if just_then(seen.started_nano) && (seen.phase.is_alive() || seen.finished_nano > Some(time)) =>
+        {
+            Some("start")
+        }
+        _ => None,
+    }
 }
 
 /// Selects the inspection results that belong to an event. The inspection happens after the event and
@@ -253,6 +301,7 @@ impl Inspection {
             exit_code: state.exit_code.filter(|_| state.error.is_empty()),
             oom_killed: state.oom_killed,
             resources: self.host_config.map(Resources::from),
+            pod: None,
         })
     }
 }

@@ -21,5 +21,6 @@ pub(super) mod event_lines;
 pub(super) mod http;
 pub(super) mod images;
 pub(super) mod inspection;
+pub(super) mod libpod;
 pub(super) mod ping;
 pub(super) mod tls;

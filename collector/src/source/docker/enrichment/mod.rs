@@ -16,7 +16,7 @@ use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::common::intake::{Outlet, Waiting};
 use crate::source::interface::{SourceItem, Sourced};
 use conflict::conflict;
-use e2l_ledger::attributes::CONFLICT;
+use e2l_ledger::attributes::{CONFLICT, OWN_ACTION};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use inspection_queue::InspectionQueue;
@@ -87,7 +87,7 @@ fn to_inspect(given: &SourceItem, probes: Option<&Probes>) -> Option<String> {
 /// Inspects a container, and returns its id with the result. The result is `None` if the container is gone or
 /// the request fails.
 async fn inspect(engine: &Endpoint, health: &EngineHealth, id: String) -> (String, Option<Inspected>) {
-    match inspection::inspect_for_event(engine, &id).await {
+    match inspection::inspect_for_event(engine, health, &id).await {
         Ok(seen) => {
             health.mark_working(RequestKind::Facts);
             (id, seen)
@@ -104,6 +104,10 @@ async fn inspect(engine: &Endpoint, health: &EngineHealth, id: String) -> (Strin
 
 fn add_facts(sourced: &mut Sourced, seen: &Inspected) {
     let event = &mut sourced.event;
+    if let Some(action) = inspection::action_of_checkpoint(event, seen) {
+        let own = std::mem::replace(&mut event.action, action.to_owned());
+        event.attributes.insert(OWN_ACTION.to_owned(), own);
+    }
     let facts = inspection::facts_of(event, seen);
     if let Some(conflict) = conflict(event, seen, &facts) {
         tracing::warn!(
@@ -120,4 +124,5 @@ fn add_facts(sourced: &mut Sourced, seen: &Inspected) {
     }
     event.facts = Some(facts);
     sourced.ended_runs = Some(seen.ended_runs());
+    sourced.pod = seen.pod.clone().map(Box::new);
 }

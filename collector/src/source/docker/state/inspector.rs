@@ -320,7 +320,11 @@ impl Inspector {
         let mut asked = Vec::new();
         for id in ids {
             asked.push(async move {
-                let answer = timeout(INSPECTION_TIMEOUT, inspect_one(self.address.clone(), id.clone())).await;
+                let answer = timeout(
+                    INSPECTION_TIMEOUT,
+                    inspect_one(&self.address, &self.health, id.clone()),
+                )
+                .await;
                 // If the container is gone, the request may hang on a different container whose name equals
                 // this id. So check the list of ids. Podman is not asked, because its list would hang too.
                 if answer.is_err()
@@ -431,10 +435,11 @@ fn index_of(past_events: &[EngineEvent], newest: Fingerprint) -> Option<usize> {
 /// Inspects one container. The outer `None` means that its state is unreadable; the inner `None` means that
 /// it is gone.
 async fn inspect_one(
-    engine: Endpoint,
+    engine: &Endpoint,
+    health: &EngineHealth,
     id: String,
 ) -> Result<Option<(String, Option<Inspected>)>, EngineError> {
-    match inspection::inspect(&engine, &id).await {
+    match inspection::inspect(engine, health, &id).await {
         Ok(seen) => Ok(Some((id, Some(seen)))),
         Err(error) if error.is_no_such_container() => Ok(Some((id, None))),
         // One container's failure must not stop the inspection of the others. An error that affects all

@@ -29,6 +29,9 @@ impl<'a> Reasons<'a> {
             .flatten();
         let unknown = unknown.filter(|unknown| unknown.time.common(self.time).is_some());
         self.of_containers.extend(unknown.map(|unknown| &unknown.why));
+        if life.repeated.iter().any(|time| time.common(self.time).is_some()) {
+            self.of_containers.insert(&Uncertainty::ClockSet);
+        }
         if life.has_unread_limits() && life.runs.iter().any(|run| run.is_within(self.time)) {
             self.of_containers.insert(&Uncertainty::LimitsNotRead);
         }

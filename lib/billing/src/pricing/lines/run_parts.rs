@@ -59,7 +59,7 @@ impl RunPart {
     pub fn exit_code(&self) -> Option<i64> {
         match self.run.as_ref()?.end {
             End::Ended { exit_code, .. } => exit_code,
-            End::Open | End::Unknown => None,
+            End::Open | End::Unknown | End::ClockSet => None,
         }
     }
 

@@ -1,0 +1,120 @@
+//! Keeps a container's times apart when its container engine's clock is set (docs/spec/billing.md, "Clocks").
+//!
+//! The events between two such steps are an *era*. Each era's runs are derived on their own, and a run that goes on
+//! has one part in each.
+
+use super::{LifeEvents, Moment};
+use crate::collector::watch::Watch;
+use crate::interval::{Interval, merged};
+use crate::runs::life::{End, Life};
+use e2l_ledger::Action;
+use e2l_ledger::attributes::STEPPED;
+use e2l_ledger::event::{Event, EventKind};
+use std::mem::take;
+
+/// If a container's event says that the clock was set, returns by how many nanoseconds it was set forward.
+pub fn clock_step(event: &Event) -> Option<i64> {
+    let is_step = event.kind == EventKind::Container && Action::of(&event.action) == Action::Clock;
+    is_step.then(|| event.attributes.get(STEPPED)?.parse().ok())?
+}
+
+fn exact(nano: i64) -> Moment {
+    Moment { nano, is_exact: true }
+}
+
+impl LifeEvents {
+    /// Returns whether an event says that the clock was set.
+    pub fn is_clock_set(&self) -> bool {
+        !self.earlier.is_empty()
+    }
+
+    pub(super) fn eras(&self) -> impl Iterator<Item = &Self> {
+        self.earlier.iter().chain([self])
+    }
+
+    /// Maps the start that an event reports to the start of that run's part in this era.
+    pub(super) fn part_start(&self, started_nano: i64) -> i64 {
+        let continued = self
+            .continued
+            .filter(|(start, _)| start.is_close_to(exact(started_nano)));
+        continued.map_or(started_nano, |(_, since)| since)
+    }
+
+    /// Begins a new era at the time of a `clock` event.
+    pub(super) fn set_clock(&mut self, event: &Event) {
+        let Some(by) = clock_step(event) else { return };
+        let now = event.time_nano;
+        let mut ended = take(self);
+        let start = ended.interrupt(now.saturating_sub(by));
+        *self = Self {
+            limits: take(&mut ended.limits),
+            earlier: take(&mut ended.earlier),
+            process: ended.process.take(),
+            first: Some(now),
+            is_from_creation: ended.is_from_creation,
+            continued: start.map(|start| (start, now)),
+            ..Self::default()
+        };
+        self.limits.is_clock_set_back |= by < 0;
+        if start.is_some() {
+            let since = ended.newest.map_or(i64::MIN, |start| start.nano);
+            let is_paused = ended
+                .pauses
+                .last()
+                .is_some_and(|(at, is_paused)| *is_paused && *at >= since);
+            self.pauses.extend(is_paused.then_some((now, true)));
+            self.begin(exact(now));
+        }
+        self.earlier.push(ended);
+    }
+
+    /// Ends the part of the run that goes on at `until`. Returns the start of its first part; `None` if no run goes on.
+    fn interrupt(&mut self, until: i64) -> Option<Moment> {
+        let at = self.runs.last_open(|run| run.ended.is_none())?;
+        let (newest, run) = (self.newest?, self.runs.get_mut(at)?);
+        if run.started.nano.abs_diff(newest.nano) > super::REPORT_DELAY.unsigned_abs() {
+            return None;
+        }
+        run.ended = Some((exact(until), End::ClockSet));
+        let continued = self.continued.filter(|(_, since)| *since == run.started.nano);
+        Some(continued.map_or(run.started, |(start, _)| start))
+    }
+
+    /// Adds the runs of the earlier eras to `life`, which has those of this one.
+    pub(super) fn add_earlier(&mut self, life: &mut Life, id: &str, watch: &Watch) {
+        if !self.is_clock_set() {
+            return;
+        }
+        let mut possible = life.possible_times();
+        for mut era in take(&mut self.earlier) {
+            // Inventories are dated by the collector's clock, which says nothing about the era.
+            let mut part = era.runs_by_one_clock(id, watch, i64::MAX..=i64::MAX);
+            possible.extend(part.possible_times());
+            life.runs.append(&mut part.runs);
+            life.unknown.append(&mut part.unknown);
+            life.unknown_pauses.append(&mut part.unknown_pauses);
+            life.unknown_limits.append(&mut part.unknown_limits);
+        }
+        life.runs.sort_by_key(|run| run.time.from);
+        possible.sort_unstable();
+        let mut reached = i64::MIN;
+        for time in possible {
+            life.repeated
+                .extend(time.common(Interval::new(i64::MIN, reached)));
+            reached = reached.max(time.to);
+        }
+    }
+}
+
+impl Life {
+    /// Returns the times in which the container ran, or may have run.
+    fn possible_times(&self) -> Vec<Interval> {
+        merged(
+            self.runs
+                .iter()
+                .map(|run| run.time)
+                .chain(self.unknown_times())
+                .collect(),
+        )
+    }
+}
