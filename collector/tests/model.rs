@@ -52,7 +52,12 @@ impl World {
             Fault::Hang,
             Fault::Step,
         ];
-        let faults = Vec::from_iter(all.into_iter().filter(|_| random.random_bool(0.4)));
+        let mut faults = Vec::from_iter(all.into_iter().filter(|_| random.random_bool(0.4)));
+        // A lost spool takes the clock's steps with it (docs/reference/limitations.md).
+        if faults.contains(&Fault::LostSpool) && faults.contains(&Fault::Step) {
+            let dropped = *[Fault::LostSpool, Fault::Step].choose(&mut random).unwrap();
+            faults.retain(|fault| *fault != dropped);
+        }
         let engine = Engine::new(kind, kind == Kind::Docker && random.random());
         Self {
             collector: Collector::new(&engine),
@@ -189,17 +194,9 @@ impl World {
 
 #[test]
 fn the_true_run_time_is_exact_or_within_the_range() {
-    let mut bad = 0;
     for seed in 0..SEEDS {
-        if std::panic::catch_unwind(|| {
-            let mut world = World::new(seed);
-            world.play();
-            world.check(seed);
-        })
-        .is_err()
-        {
-            bad += 1
-        }
+        let mut world = World::new(seed);
+        world.play();
+        world.check(seed);
     }
-    assert_eq!(bad, 0);
 }

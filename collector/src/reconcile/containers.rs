@@ -127,6 +127,13 @@ impl Missed<'_> {
         if let Some(gap) = unread.filter(|gap| !gap.contains(&self.known_until)) {
             self.known_until = gap.start;
         }
+        // An end without a start would also end a run that the ledger has from before a lost spool.
+        if runs
+            .iter()
+            .any(|run| run.started_nano.is_none() && run.end.is_some())
+        {
+            self.known_until = self.known_until.min(self.seen.created_nano);
+        }
         runs.iter()
             .for_each(|run| self.new_run(run, "earlier runs were not read"));
     }
@@ -140,13 +147,13 @@ impl Missed<'_> {
         } else {
             entry.finished
         };
+        let read_until = entry.last_nano.min(unread.map_or(i64::MAX, |gap| gap.start));
         self.known_until = last
             .map_or(self.seen.created_nano, |moment| moment.nano)
-            .min(entry.last_nano)
-            .min(unread.map_or(i64::MAX, |gap| gap.start));
+            .min(read_until);
         match (entry.phase.is_alive(), recorded) {
             (true, Some(run)) => {
-                self.known_until = entry.last_nano;
+                self.known_until = read_until;
                 self.go_on(
                     run,
                     entry.phase,

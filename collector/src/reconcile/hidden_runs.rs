@@ -33,9 +33,13 @@ pub fn mark_overtaken(known: &Known, events: &mut [Event]) {
             .unread(&gap.actor_id)
             .is_some_and(|unread| last > Some(unread.start))
         {
-            gap.attributes.insert(ANY_RUN.to_owned(), "true".to_owned());
+            mark_any_run(gap);
         }
     }
+}
+
+fn mark_any_run(gap: &mut Event) {
+    gap.attributes.insert(ANY_RUN.to_owned(), "true".to_owned());
 }
 
 /// The gap to record before a `start`, `die` or `destroy`, if one is needed. `ended_runs` is
@@ -58,13 +62,25 @@ pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) 
         // The run's start was missed too. After a lost spool, so may be the end of one that the ledger has.
         (Action::Die, ..) if is_of_later_run => {
             let created = event.attributes.get(CREATED).and_then(|nano| nano.parse().ok());
-            let from = created.filter(|_| entry.is_none()).unwrap_or(unread.start);
+            let from = created
+                .filter(|_| entry.is_none())
+                .map_or(unread.start, |nano: i64| nano.min(unread.start));
             return (from < began).then(|| gap::unproven(id, RUNS_NOT_READ, (from, began)));
         }
-        (Action::Start, true, _) => return (unread.start < began).then(|| gap::unproven(id, END_NOT_READ, (unread.start, began))),
+        (Action::Start, true, _) => {
+            let mut gap = gap::unproven(id, END_NOT_READ, (unread.start, began));
+            mark_any_run(&mut gap);
+            return (unread.start < began).then_some(gap);
+        }
         _ if run.is_some() => return None,
         // A known container's creation bounds nothing, and may be by a clock that has been set since.
-        (Action::Start, false, _) => ended_runs.map_or(anytime, |runs| if entry.is_some() && runs.start != runs.end { i64::MIN..runs.end } else { runs }),
+        (Action::Start, false, _) => ended_runs.map_or(anytime, |runs| {
+            if entry.is_some() && runs.start != runs.end {
+                i64::MIN..runs.end
+            } else {
+                runs
+            }
+        }),
         // Without a start time, this `die` may end a later run than the recorded one.
         (Action::Die, true, None) => anytime,
         // The removal of a running container needs no gap here, because that run's end is unknown anyway.

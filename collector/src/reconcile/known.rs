@@ -185,10 +185,10 @@ impl Known {
             }
         }
         ends(&mut self.unread);
-        self.watched_nano
-            .iter_mut()
-            .chain(&mut self.read_nano)
-            .for_each(shift);
+        self.watched_nano.iter_mut().for_each(shift);
+        // The last event may have had the new clock already.
+        self.read_nano = self.read_nano.map(|nano| nano.min(step.from_nano));
+        self.read_nano.iter_mut().for_each(shift);
     }
 
     /// Notes that the container engine does not answer. Its runs are unconfirmed until they are compared again.

@@ -159,9 +159,18 @@ impl Collector {
             self.take(engine, event);
         }
         self.known.note_comparison(&inventory);
-        let running = self.known.running().map(|(id, container)| RunningContainer { id: id.clone(), started_nano: container.started.map(|start| start.nano) });
-        let listed = report::Inventory { containers: running.collect(), ..Default::default() };
-        self.take(engine, report(report::Inventory::ACTION, listed.attributes(), engine.host_now()));
+        let running = self.known.running().map(|(id, container)| RunningContainer {
+            id: id.clone(),
+            started_nano: container.started.map(|start| start.nano),
+        });
+        let listed = report::Inventory {
+            containers: running.collect(),
+            ..Default::default()
+        };
+        self.take(
+            engine,
+            report(report::Inventory::ACTION, listed.attributes(), engine.host_now()),
+        );
         self.beat(engine, true);
     }
 
@@ -231,10 +240,9 @@ impl Collector {
     /// The events about a container and about the collector, with times in seconds.
     pub fn told(&self, container: &str) -> String {
         let second = |nano: i64| (nano - BEGINNING) / SECOND;
-        let events = self
-            .recorded
-            .iter()
-            .filter(|event| event.actor_id == container || event.actor_id == id() && event.action != "inventory");
+        let events = self.recorded.iter().filter(|event| {
+            event.actor_id == container || event.actor_id == id() && event.action != "inventory"
+        });
         let line = |event: &Event| {
             let facts = event.facts.clone().unwrap_or_default();
             let times = [facts.started_nano, facts.finished_nano].map(|nano| nano.map(second));

@@ -5,6 +5,7 @@ use super::gaps::{GapIndex, HostGap};
 use super::host::{Capacity, Host, elapsed};
 use crate::interval::{Interval, LedgerPlace, held_at, merged};
 use crate::text::{beginning, shortened};
+use e2l_ledger::Action;
 use e2l_ledger::event::report::{
     EngineReport, Gap, GapKind, Heartbeat, Inventory, RunningContainer, UnconfirmedRun,
 };
@@ -114,6 +115,9 @@ impl Watch {
             block_time_nano,
         );
         self.first.get_or_insert(event.time_nano);
+        // Reports from before a step of the clock may be dated after it.
+        self.last
+            .take_if(|_| Action::of(&event.action) == Action::Clock && event.attributes.contains_key("to"));
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         let day = Day::of(event.time_nano);
         let confirmed = self.days.entry(day).or_insert_with(|| {

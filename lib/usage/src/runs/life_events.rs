@@ -14,6 +14,7 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use clock_steps::NEVER;
 pub(crate) use clock_steps::clock_step;
 
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
@@ -430,7 +431,7 @@ impl LifeEvents {
     /// collector.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
-        let mut life = self.runs_by_one_clock(id, watch, held);
+        let mut life = self.runs_by_one_clock(id, watch, if self.is_clock_set() { NEVER } else { held });
         if let Some(since) = watch.unconfirmed_since(id) {
             life.mark_unconfirmed(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
         }

@@ -11,6 +11,10 @@ use e2l_ledger::Action;
 use e2l_ledger::attributes::STEPPED;
 use e2l_ledger::event::{Event, EventKind};
 use std::mem::take;
+use std::ops::RangeInclusive;
+
+/// When inventories count in a history with eras. They are dated by the collector's clock, which names no era.
+pub(super) const NEVER: RangeInclusive<i64> = i64::MAX..=i64::MAX;
 
 /// If a container's event says that the clock was set, returns by how many nanoseconds it was set forward.
 pub fn clock_step(event: &Event) -> Option<i64> {
@@ -87,8 +91,7 @@ impl LifeEvents {
         }
         let mut possible = life.possible_times();
         for mut era in take(&mut self.earlier) {
-            // Inventories are dated by the collector's clock, which says nothing about the era.
-            let mut part = era.runs_by_one_clock(id, watch, i64::MAX..=i64::MAX);
+            let mut part = era.runs_by_one_clock(id, watch, NEVER);
             possible.extend(part.possible_times());
             life.runs.append(&mut part.runs);
             life.unknown.append(&mut part.unknown);
