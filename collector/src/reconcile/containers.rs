@@ -59,10 +59,9 @@ pub fn missed(
 fn is_replaced(entry: &Container, seen: &Inspected, now_nano: i64) -> bool {
     // A container that was created after the last recorded event is normally a new one. But a clock that was set back
     // has the same effect.
-    let has_process = entry.run.is_some() && seen.mark == RunMark::Process(entry.run.clone());
-    is_of_containerd(&seen.id)
-        && (entry.last_nano + 1..=now_nano).contains(&seen.created_nano)
-        && !has_process
+    let is_same = entry.created_nano == Some(seen.created_nano)
+        || entry.run.is_some() && seen.mark == RunMark::Process(entry.run.clone());
+    is_of_containerd(&seen.id) && (entry.last_nano + 1..=now_nano).contains(&seen.created_nano) && !is_same
 }
 
 /// If `died` ends a run whose start was not recorded, returns the inferred `start` and any gap. They must be
@@ -73,7 +72,9 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
     let Some(started) = facts.and_then(|facts| facts.started_nano) else {
         return Vec::new();
     };
-    let is_later = |moment: Moment| !moment.is(started) && moment.nano.min(entry.last_nano) < started;
+    // A recorded start after the last event is by a clock that has been set back since.
+    let is_later =
+        |moment: Moment| !moment.is(started) && !(started..=entry.last_nano).contains(&moment.nano);
     if entry.started.is_some_and(|moment| !is_later(moment)) {
         return Vec::new();
     }

@@ -6,7 +6,7 @@
 use super::{ClockStep, Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT, RUN, is_image_unread};
+use e2l_ledger::attributes::{CREATED, LABELS_FROM, MISSING, RESTART_COUNT, RUN, is_image_unread};
 use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -77,6 +77,9 @@ pub struct Container {
     /// has not happened since the collector started.
     #[borsh(skip)]
     compared_nano: i64,
+    /// When containerd has created it, if an event has said so since the collector started.
+    #[borsh(skip)]
+    pub created_nano: Option<i64>,
     /// See [`Known::unread`].
     #[borsh(skip)]
     unread: Option<Range<i64>>,
@@ -587,6 +590,7 @@ impl Container {
             run: None,
             last_nano: 0,
             compared_nano: 0,
+            created_nano: None,
             unread: None,
             inferred,
             read: 0,
@@ -600,6 +604,8 @@ impl Container {
             inferred,
         };
         let facts = event.facts.clone().unwrap_or_default();
+        let created = event.attributes.get(CREATED).and_then(|nano| nano.parse().ok());
+        self.created_nano = created.or(self.created_nano);
         match Action::of(&event.action) {
             Action::Start => {
                 self.phase = Phase::Runs;

@@ -63,7 +63,9 @@ impl Pods {
         }
         for (id, seen) in &mut inventory.containers {
             if let Some((seen, share)) = seen.as_mut().zip(self.pod_of(id).and_then(|pod| pod.share(id))) {
-                seen.resources = Some(share);
+                // The share of a container that does not run changes nothing.
+                let recorded = known.limits().get(id).filter(|_| !seen.phase.is_alive());
+                seen.resources = Some(recorded.cloned().unwrap_or(share));
             }
         }
     }

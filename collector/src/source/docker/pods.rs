@@ -27,6 +27,8 @@ pub struct PodmanPods {
     health: EngineHealth,
     /// Each pod by its id, or else the time of the next try.
     known: HashMap<String, Result<Pod, Instant>>,
+    /// The id of each known pod, by that of its infra container.
+    pod_of_infra: HashMap<String, String>,
 }
 
 impl PodmanPods {
@@ -36,6 +38,7 @@ impl PodmanPods {
             engine,
             health,
             known: HashMap::new(),
+            pod_of_infra: HashMap::new(),
         }
     }
 
@@ -57,7 +60,10 @@ impl PodmanPods {
             }
             if self.known.len() >= MOST {
                 self.known.clear();
+                self.pod_of_infra.clear();
             }
+            self.pod_of_infra
+                .extend(answer.iter().map(|pod| (pod.infra.clone(), id.to_owned())));
             self.known
                 .insert(id.to_owned(), answer.map_err(|_| Instant::now() + PAUSE));
         }
@@ -97,7 +103,9 @@ impl Stage for PodmanPods {
                     .attributes
                     .get("podId")
                     .filter(|id| self.known.contains_key(*id));
-                let Some(id) = inspected.map(|pod| pod.id).or(named.cloned()) else {
+                // An infra container's `die` can follow its removal, and then names no pod.
+                let of_infra = || self.pod_of_infra.get(&event.actor_id).cloned();
+                let Some(id) = inspected.map(|pod| pod.id).or(named.cloned()).or_else(of_infra) else {
                     return;
                 };
                 match self.join(id, &event.actor_id, &mut event.attributes).await {

@@ -132,6 +132,8 @@ pub struct LifeEvents {
     restart_counts: BTreeMap<i64, u32>,
     /// The start of the run that the events have reported last.
     newest: Option<Moment>,
+    /// Whether the events have containerd's time of creation. Its runs are told apart by their processes alone.
+    names_processes: bool,
     /// The id of that run, while it goes on. Set only for containerd.
     process: Option<String>,
     /// The events before each time that the container engine's clock was set, oldest first. The other fields have only
@@ -153,6 +155,7 @@ impl LifeEvents {
         let none = Facts::default();
         let facts = event.facts.as_ref().unwrap_or(&none);
         let action = Action::of(&event.action);
+        self.names_processes |= event.attributes.contains_key(CREATED);
         if self.first.is_none() {
             self.first = Some(event.time_nano);
             self.is_from_creation = action == Action::Create;
@@ -284,10 +287,7 @@ impl LifeEvents {
         let open = self.open;
         let started = Moment::of(facts.started_nano.map(|nano| self.part_start(nano)), event);
         // containerd reports no start time, so a collector that has lost its spool names the run by its process.
-        let process = event
-            .attributes
-            .get(RUN)
-            .filter(|_| event.attributes.contains_key(CREATED));
+        let process = event.attributes.get(RUN).filter(|_| self.names_processes);
         if process.is_none() || started.is_exact || self.process.as_ref() != process {
             self.begin(started);
         }
@@ -349,6 +349,7 @@ impl LifeEvents {
         let named = started.and_then(|started| self.started_at(started));
         let open = || match self.open {
             0 => None,
+            _ if self.names_processes => self.current(),
             _ => self.runs.last_open(|run| run.ended.is_none()),
         };
         let Some(run) = named.or_else(open).and_then(|at| self.runs.get_mut(at)) else {
@@ -365,6 +366,13 @@ impl LifeEvents {
             Some((known, _)) if known.is_exact => {}
             known_end => *known_end = Some((ended, end)),
         }
+    }
+
+    /// Returns the position of the run that the events have reported last, if it has not ended.
+    fn current(&mut self) -> Option<ChunkPosition> {
+        let at = self.runs.last_open(|run| run.ended.is_none())?;
+        let distance = self.runs.get_mut(at)?.started.nano.abs_diff(self.newest?.nano);
+        (distance <= REPORT_DELAY.unsigned_abs()).then_some(at)
     }
 
     /// Returns the position of the run that started exactly at `nano`.
@@ -586,7 +594,16 @@ impl LifeEvents {
             return Some(unrecorded(ended.saturating_sub(REPORT_DELAY).max(started), ended));
         }
         if let Some(before) = before {
-            let alive = self.last_alive((started, before));
+            // After a lost spool, a probe may be of another process.
+            let found = self
+                .found_running
+                .iter()
+                .filter(|found| **found < before)
+                .fold(started, |last, found| last.max(*found));
+            let forgotten = watch
+                .loss_within(Interval::new(found, before))
+                .filter(|_| self.names_processes);
+            let alive = self.last_alive((started, forgotten.map_or(before, |loss| loss.time.to)));
             let loss = watch.loss_within(Interval::new(alive, before));
             return Some(loss.map_or_else(
                 || unrecorded(alive, before),

@@ -18,6 +18,7 @@ fn a_container_of_nerdctl_has_its_name_and_counts_once_for_two_collectors() {
     let id = engine.create(&["nerdctl/name=web", "com.docker.compose.project=shop"], &FOREVER);
     let began = std::time::Instant::now();
     engine.start(&id);
+    let started = began.elapsed();
     for label in ["nerdctl/error=none", "nerdctl/name=www"] {
         wait_for(&network, "start", 1);
         engine.label(&id, label);
@@ -35,8 +36,9 @@ fn a_container_of_nerdctl_has_its_name_and_counts_once_for_two_collectors() {
     settle(&network);
     first.stop(&network);
     settle(&network);
+    let least = began.elapsed() - started;
     engine.end(&id);
-    let truth = began.elapsed().as_secs_f64();
+    let truth = least.as_secs_f64()..began.elapsed().as_secs_f64();
     wait_for(&network, "die", 1);
     settle(&network);
     assert_eq!(
@@ -50,7 +52,7 @@ fn a_container_of_nerdctl_has_its_name_and_counts_once_for_two_collectors() {
     let lines = &draft(&network, "shop", &[])["lines"];
     let billed: f64 = lines[0]["quantity"].as_str().unwrap().parse().unwrap();
     assert!(
-        (truth - 3.0..truth).contains(&billed) && lines[1]["quantity"] == "1",
-        "{truth}: {lines}"
+        truth.contains(&billed) && lines[1]["quantity"] == "1",
+        "{truth:?}: {lines}"
     );
 }

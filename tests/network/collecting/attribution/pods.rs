@@ -5,7 +5,7 @@ use e2l_tests::{
     Background, CollectorProcess, KubernetesNode, PodmanEngine, TIMEOUT, TestEngine, binary, succeed,
     wait_until,
 };
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::time::Duration;
 
 /// Returns the seconds in which any of some runs went on. They must overlap.
@@ -63,8 +63,12 @@ fn current_podman_counts_a_pod_once_and_for_its_project() {
     podman("pod rm --force shop");
     settle(&network);
 
-    let events = network.events("user");
-    assert!(!json!(events).to_string().contains("-infra"), "{events:#?}");
+    for event in network.events("user") {
+        assert!(
+            !event.to_string().contains("-infra") && event["action"] != "gap",
+            "{event}"
+        );
+    }
     assert_eq!(
         wait_for(&network, "heartbeat", 1).last().unwrap()["attributes"]["alarms"],
         Value::Null

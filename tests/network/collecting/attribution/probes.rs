@@ -68,12 +68,12 @@ fn podmans_probes_are_counted() {
     (0..5).for_each(|_| drop(engine.podman(&["healthcheck", "run", "web"])));
     engine.exec("web", 3);
     engine.end("web");
-    let (actions, probes) = recorded(&network);
-    let expected = [
-        "health_status: starting",
-        "health_status: healthy",
-        "exec_start",
-        "exec_die",
-    ];
-    assert!(actions == expected && probes >= 5, "{actions:?}, {probes} probes");
+    let (mut actions, probes) = recorded(&network);
+    // Podman 5 reports neither this status, nor more of the first probe than its result.
+    actions.retain(|action| action != "health_status: starting");
+    let expected = ["health_status: healthy", "exec_start", "exec_die"];
+    assert!(
+        actions == expected && (4..=6).contains(&probes),
+        "{actions:?}, {probes} probes"
+    );
 }

@@ -26,6 +26,8 @@ struct HealthCheck {
     execs: u64,
     /// The health status that was last recorded since the container started.
     health: Option<String>,
+    /// Whether the last probe was counted by its `exec_die`, which Podman 5 does not report.
+    has_ended: bool,
     /// Probes since the container's last recorded event.
     count: u64,
 }
@@ -47,9 +49,16 @@ impl HealthCheck {
             ("exec_die", Some(_)) if exec == self.probe.as_ref() => return Some(1),
             // Podman reports no start of a probe, and does not say which `exec` has ended. So if the
             // container has a health check and no other `exec` is running, this is the end of a probe.
-            ("exec_die", None) if self.command.is_some() && self.execs == 0 => return Some(1),
-            ("health_status", _) if self.health.as_deref() == Some(detail) => return Some(0),
-            ("health_status", _) => self.health = Some(detail.to_owned()),
+            ("exec_die", None) if self.command.is_some() && self.execs == 0 => {
+                self.has_ended = true;
+                return Some(1);
+            }
+            ("health_status", _) => {
+                let is_counted = std::mem::take(&mut self.has_ended);
+                if self.health.replace(detail.to_owned()).as_deref() == Some(detail) {
+                    return Some(u64::from(!is_counted));
+                }
+            }
             ("exec_start", _) => self.execs += 1,
             ("exec_die", _) => self.execs = self.execs.saturating_sub(1),
             ("start", _) => (self.health, self.execs) = (None, 0),

@@ -53,6 +53,7 @@ impl LifeEvents {
         *self = Self {
             limits: take(&mut ended.limits),
             earlier: take(&mut ended.earlier),
+            names_processes: ended.names_processes,
             process: ended.process.take(),
             first: Some(now),
             is_from_creation: ended.is_from_creation,
@@ -74,11 +75,7 @@ impl LifeEvents {
 
     /// Ends the part of the run that goes on at `until`. Returns the start of its first part; `None` if no run goes on.
     fn interrupt(&mut self, until: i64) -> Option<Moment> {
-        let at = self.runs.last_open(|run| run.ended.is_none())?;
-        let (newest, run) = (self.newest?, self.runs.get_mut(at)?);
-        if run.started.nano.abs_diff(newest.nano) > super::REPORT_DELAY.unsigned_abs() {
-            return None;
-        }
+        let run = self.current().and_then(|at| self.runs.get_mut(at))?;
         run.ended = Some((exact(until), End::ClockSet));
         let continued = self.continued.filter(|(_, since)| *since == run.started.nano);
         Some(continued.map_or(run.started, |(start, _)| start))
