@@ -52,7 +52,7 @@ mod tariff;
 
 pub use error::BillingError;
 pub use fetch::{Draft, Fetcher, Until};
-pub use file::{StatementFile, UnreadableFile, difference as page_difference};
+pub use file::{StatementFile, UnreadableFile, difference as page_difference, is_saved_by_browser};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
 pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
 pub use pricing::cost::{ContainerCost, Cost};

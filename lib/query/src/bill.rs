@@ -7,7 +7,7 @@ use crate::verdict::{ReasonKind, Verdict};
 use e2l_billing::contract::Message;
 use e2l_billing::{
     Comparison, Draft, Pricing, Record, Statement, StatementFile, TariffMessage, TariffName, Until,
-    page_difference, reconcile,
+    is_saved_by_browser, page_difference, reconcile,
 };
 use e2l_ledger::Certificate;
 use e2l_ledger::proof::{Anchor, FinalHeader, Receipt};
@@ -51,6 +51,9 @@ pub enum InvalidBill {
         /// The text that this line should have.
         proven: String,
     },
+    /// The bill has a browser's markup, so its page cannot be compared.
+    #[error("a browser has saved it again, and that changes its page: check the file as it was sent")]
+    SavedByBrowser,
     /// Any other failure, with its description.
     #[error("{0}")]
     Unproven(String),
@@ -102,6 +105,9 @@ pub async fn verify_bill(
     viewer: Option<&str>,
 ) -> Result<VerifiedBill, InvalidBill> {
     let (shown, wrong) = (&file.statement, |why: &str| InvalidBill::Unproven(why.to_owned()));
+    if StatementFile::is_html(text) && is_saved_by_browser(text) {
+        return Err(InvalidBill::SavedByBrowser);
+    }
     if shown.network != *anchor.network() {
         return Err(wrong("it is of another network than the genesis"));
     }

@@ -23,7 +23,7 @@ fn html() -> String {
 /// Returns the kept bill's statement file after a change.
 fn changed(change: impl FnOnce(&mut Value, &mut Proofs)) -> String {
     let file = kept::parse(&html());
-    let mut proofs = borsh::from_slice(&file.answers().unwrap().write()).unwrap();
+    let mut proofs = borsh::from_slice(&borsh::to_vec(&file.answers().unwrap()).unwrap()).unwrap();
     let mut file = json!(file);
     change(&mut file, &mut proofs);
     file["proofs"] = hex::encode(lz4_flex::compress_prepend_size(&borsh::to_vec(&proofs).unwrap())).into();
@@ -90,6 +90,20 @@ fn the_kept_bill_is_valid_with_any_line_ends() {
     verify(&html().replace('\n', "\r\n")).unwrap();
     verify(&format!("\u{feff}{}", html())).unwrap();
     verify(&(html() + "\n \n")).unwrap();
+}
+
+#[test]
+fn a_bill_that_a_browser_has_saved_says_so() {
+    for (original, saved) in [
+        ("<html ", "<!-- saved from url=(0014)about:internet -->\n<html "),
+        ("<html lang=\"en\">\n", "<html lang=\"en\"><head>"),
+    ] {
+        let verified = verify(&html().replacen(original, saved, 1));
+        assert!(
+            matches!(verified, Err(InvalidBill::SavedByBrowser)),
+            "{verified:?}"
+        );
+    }
 }
 
 #[test]

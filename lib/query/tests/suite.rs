@@ -10,4 +10,5 @@ mod changed_bills;
 mod changed_statements;
 mod json;
 mod kept;
+mod packed_proofs;
 mod released_bills;

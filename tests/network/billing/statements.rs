@@ -235,7 +235,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
         ],
     );
     // 1,800 s and a minute; two starts, whose 0.21 is exact; less the credit.
-    for part in ["18.60", "0.21", "Credit (added by the issuer)", "17.81"] {
+    for part in ["18.60", "0.21", "Added by the issuer: Credit", "17.81"] {
         assert!(issued.contains(part), "no `{part}` in {issued}");
     }
 

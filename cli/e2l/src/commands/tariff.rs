@@ -12,7 +12,7 @@ use crate::commands::billing::{
 };
 use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, quoted, sanitise, short_stamp};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, quoted, sanitise, whole_stamp};
 use crate::session::Session;
 use crate::values::time_zone::{last_day_by_other_rules, rule_of};
 use e2l_billing::contract::{Bills, TariffAction};
@@ -463,7 +463,7 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
         return Ok(());
     }
     for said in &record.said {
-        let when = short_stamp(said.time_nano);
+        let when = whole_stamp(said.time_nano);
         match &said.deed {
             TariffAction::Propose(tariff) => {
                 writeln!(

@@ -14,6 +14,7 @@ pub(crate) use format::format_from_variable;
 pub use format::{Listing, print_list};
 pub use moment::{
     clock, from_local, parse_duration, parse_moment, parse_moment_in, short_stamp, span, stamp, to_local,
+    whole_stamp,
 };
 pub use stderr::say_line;
 pub use style::{Style, Terminal};

@@ -176,6 +176,11 @@ pub fn stamp(nano: i64) -> String {
     show(nano, "%F %T%.3f")
 }
 
+/// Formats a Unix time in nanoseconds as `2026-05-09 22:23:21`, in UTC.
+pub fn whole_stamp(nano: i64) -> String {
+    show(nano, "%F %T")
+}
+
 /// Formats a Unix time in nanoseconds as `05-09 22:23:21`, in UTC, for narrow terminals.
 pub fn short_stamp(nano: i64) -> String {
     show(nano, "%m-%d %T")

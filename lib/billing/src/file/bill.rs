@@ -82,7 +82,7 @@ pub fn page(statement: &Statement, record: &Record, revised_total: Option<&str>)
 {sums}</table>
 {services}{notes}<footer>
 <h2>Check this bill yourself</h2>
-<p>This file carries the signed events and the agreed tariff that its usage and fees are computed from. Open <code>verify.html</code> from a release of event2ledger, and drop on it this file and your own copy of the genesis, with which the parties founded their ledger. Take neither the page nor the genesis from the sender of this bill. <code>e2l verify</code> makes the same check.
+<p>This file carries the events and the agreed tariff that its usage and fees are computed from, with proofs that the ledger has them. Open <code>verify.html</code> from a release of event2ledger, and drop on it this file and your own copy of the genesis, with which the parties founded their ledger. Take neither the page nor the genesis from the sender of this bill. <code>e2l verify</code> makes the same check.
 <p class="digest">Genesis {network}<br>Statement {digest}
 </footer>
 "#,
@@ -104,7 +104,10 @@ pub fn page(statement: &Statement, record: &Record, revised_total: Option<&str>)
                 due.map(|day| format!(" due on {day}")).unwrap_or_default()
             )
         ),
-        payment = paragraph("payment", payment.unwrap_or_default()),
+        payment = String::from_iter(payment.map(|text| format!(
+            "<div class=\"payment\"><h2>The issuer's note on payment</h2>{}</div>\n",
+            escaped(text)
+        ))),
         rows = String::from_iter(statement.rows().iter().map(row)),
         sums = String::from_iter(
             statement

@@ -6,9 +6,10 @@
 
 mod bill;
 mod html;
+mod proofs;
 mod v1;
 
-pub use html::difference;
+pub use html::{difference, is_saved_by_browser};
 
 use crate::reconcile::Bill;
 use crate::statement::{RULES, Statement};
@@ -20,15 +21,6 @@ use serde::{Deserialize, Serialize};
 
 /// Version of new files. All earlier versions are read too.
 const VERSION: u32 = 2;
-/// Maximum size of the uncompressed proofs, in bytes: enough for about three million events.
-const MAX_PROOFS: usize = 1 << 30;
-/// Maximum size of the compressed proofs, in bytes. They are stored in hexadecimal, which doubles their size,
-/// and `e2l verify` reads files of up to 256 MiB.
-const MAX_PACKED: usize = 120 << 20;
-/// The highest compression ratio that LZ4 can reach. A file that claims a higher ratio is refused before
-/// memory is allocated. If this bound were lower, a member could get honest files refused by recording texts
-/// that compress well.
-const MAX_COMPRESSION_RATIO: usize = 255;
 
 /// The `kind` field that marks a JSON file as a statement file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,10 +42,10 @@ pub struct StatementFile {
     /// Another system's bill that was compared with the statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bill: Option<Bill>,
-    /// The receipt of each of the customer's agreements, in hexadecimal. A receipt contains the customer's
+    /// The receipt of each of the customer's agreements, as text. A receipt contains the customer's
     /// signature.
     agreements: Vec<String>,
-    /// The proven log pages: an encoded [`Answers`], compressed with LZ4, in hexadecimal.
+    /// The proven log pages: [`Answers`], packed into text.
     proofs: String,
 }
 
@@ -75,11 +67,6 @@ impl StatementFile {
     /// # Errors
     /// The proofs are too large for a file. The error is their uncompressed size in bytes.
     pub fn new(statement: Statement, answers: &Answers, agreements: &[Receipt]) -> Result<Self, usize> {
-        let proofs = answers.write();
-        let packed = lz4_flex::compress_prepend_size(&proofs);
-        if !is_readable(proofs.len(), packed.len()) {
-            return Err(proofs.len());
-        }
         Ok(Self {
             kind: StatementKind::Statement,
             version: VERSION,
@@ -87,9 +74,9 @@ impl StatementFile {
             bill: None,
             agreements: agreements
                 .iter()
-                .map(|receipt| hex::encode(receipt.encode()))
+                .map(|receipt| proofs::text_of(&receipt.encode()))
                 .collect(),
-            proofs: hex::encode(packed),
+            proofs: proofs::pack(answers).ok_or_else(|| answers.size())?,
         })
     }
 
@@ -104,11 +91,11 @@ impl StatementFile {
             _kind: StatementKind,
             version: Option<u32>,
         }
-        let json = match Self::is_html(text) {
-            true => html::data_of(text)
-                .ok_or_else(|| UnreadableFile::Malformed("it carries no proofs".to_owned()))?,
-            false => text,
-        };
+        let data = Self::is_html(text).then(|| {
+            html::data_of(text).ok_or_else(|| UnreadableFile::Malformed("it carries no proofs".to_owned()))
+        });
+        let data = data.transpose()?;
+        let json = data.as_deref().unwrap_or(text);
         // Check the version first: a later version may have unknown fields, which would give a misleading
         // error.
         match serde_json::from_str(json) {
@@ -140,29 +127,32 @@ impl StatementFile {
     /// Writes the bill: an HTML page that embeds this file. `record` must be the tariff record that the
     /// file's proofs contain, and `revised_total` the lower total that they give, if any.
     pub fn to_html(&self, record: &Record, revised_total: Option<&str>) -> String {
-        let page = match self.version {
-            1 => v1::page(&self.statement, record),
-            _ => bill::page(&self.statement, record, revised_total),
+        let (page, width) = match self.version {
+            1 => (v1::page(&self.statement, record), usize::MAX),
+            _ => (
+                bill::page(&self.statement, record, revised_total),
+                html::MAIL_WIDTH,
+            ),
         };
         // Serialising strings, numbers and lists cannot fail.
-        html::write(&page, &serde_json::to_string(self).unwrap_or_default())
+        html::write(&page, &serde_json::to_string(self).unwrap_or_default(), width)
     }
 
     /// Decodes the receipts of the customer's agreements; `None` if one is malformed.
     pub fn agreements(&self) -> Option<Vec<Receipt>> {
-        let decode = |text: &String| Receipt::decode(&hex::decode(text).ok()?).ok();
+        let bytes = |text: &str| match self.version {
+            1 => hex::decode(text).ok(),
+            _ => proofs::bytes_of(text),
+        };
+        let decode = |text: &String| Receipt::decode(&bytes(text)?).ok();
         self.agreements.iter().map(decode).collect()
     }
 
     /// Decompresses the file's proven log pages; `None` if they are malformed or too large.
     pub fn answers(&self) -> Option<Answers> {
-        let packed = hex::decode(&self.proofs).ok()?;
-        let size = u32::from_le_bytes(*packed.first_chunk()?) as usize;
-        is_readable(size, packed.len()).then_some(())?;
-        Answers::read(&lz4_flex::decompress_size_prepended(&packed).ok()?)
+        match self.version {
+            1 => v1::unpack(&self.proofs),
+            _ => proofs::unpack(&self.proofs),
+        }
     }
-}
-
-fn is_readable(proofs: usize, packed: usize) -> bool {
-    proofs <= MAX_PROOFS && packed <= MAX_PACKED && proofs / MAX_COMPRESSION_RATIO <= packed
 }

@@ -147,7 +147,7 @@ impl Statement {
         });
         let extras = self.extras.iter().map(|extra| {
             (
-                format!("{} (added by the issuer)", extra.text),
+                format!("Added by the issuer: {}", extra.text),
                 self.padded(&extra.amount),
             )
         });

@@ -1,5 +1,6 @@
 //! Records a source's answers, so that others can replay and verify a read without a peer.
 
+use super::pieces::{self, Cutter, Piece};
 use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
 use crate::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -22,15 +23,58 @@ pub struct Answers {
 }
 
 impl Answers {
-    /// Decodes the output of [`write`](Self::write); `None` if the bytes are malformed.
-    pub fn read(bytes: &[u8]) -> Option<Self> {
+    /// Decodes answers that are stored whole, as in a statement file of version 1; `None` if they are malformed.
+    pub fn from_whole(bytes: &[u8]) -> Option<Self> {
         borsh::from_slice(bytes).ok()
     }
 
-    /// Encodes the answers with Borsh.
-    pub fn write(&self) -> Vec<u8> {
+    /// Decodes the output of [`to_pieces`](Self::to_pieces); `None` if it is malformed, or its proofs have more than
+    /// `most` bytes.
+    pub fn from_pieces(bytes: &[u8], most: usize) -> Option<Self> {
+        let (count, proofs): (u32, Vec<Vec<Piece>>) = borsh::from_slice(bytes).ok()?;
+        let mut proofs = pieces::join(&proofs, most)?.into_iter();
+        let changes = (0..count).map(|_| proofs.next()).collect::<Option<_>>()?;
+        let mut answers = Self::with_changes(changes);
+        for page in proofs {
+            let proof = LogPageProof::decode(&page).ok()?;
+            let earlier = answers
+                .pages
+                .insert((proof.chaincode, proof.log, proof.from), page);
+            earlier.is_none().then_some(())?;
+        }
+        Some(answers)
+    }
+
+    fn with_changes(changes: Vec<Vec<u8>>) -> Self {
+        Self {
+            pages: BTreeMap::new(),
+            changes: BTreeMap::from_iter((!changes.is_empty()).then_some((0, changes))),
+        }
+    }
+
+    /// Encodes the answers, with each header, hash and actor once.
+    pub fn to_pieces(&self) -> Vec<u8> {
+        let changes = self.changes.values().flatten().map(|bytes| {
+            let change = ConfigChange::decode(bytes);
+            (bytes, change.map(|change| pieces::parts_of_change(&change)))
+        });
+        let pages = self.pages.values().map(|bytes| {
+            let page = LogPageProof::decode(bytes);
+            (bytes, page.map(|page| pieces::parts_of_page(&page)))
+        });
+        let mut cutter = Cutter::default();
+        let mut cut = |(bytes, parts): (&Vec<u8>, Result<_, _>)| cutter.cut(bytes, parts.unwrap_or_default());
+        let mut proofs = Vec::from_iter(changes.map(&mut cut));
+        let count = u32::try_from(proofs.len()).unwrap_or(u32::MAX);
+        proofs.extend(pages.map(cut));
         // Writing to memory cannot fail.
-        borsh::to_vec(self).unwrap_or_default()
+        borsh::to_vec(&(count, proofs)).unwrap_or_default()
+    }
+
+    /// Returns the bytes of all proofs, each counted whole.
+    pub fn size(&self) -> usize {
+        let proofs = self.changes.values().flatten().chain(self.pages.values());
+        proofs.map(Vec::len).sum()
     }
 
     /// Verifies every answer, whether or not a read will ask for it. `anchor` learns the configuration
@@ -117,7 +161,7 @@ impl<S> RecordingSource<S> {
         let changes = Vec::from_iter(anchor.changes_up_to(u64::MAX).iter().map(Canonical::encode));
         Answers {
             pages: self.change(|kept| kept.pages.clone()),
-            changes: BTreeMap::from_iter((!changes.is_empty()).then_some((0, changes))),
+            ..Answers::with_changes(changes)
         }
     }
 

@@ -10,6 +10,7 @@ mod checkpoint;
 mod configurations;
 mod log_pages;
 mod log_ranges;
+mod pieces;
 mod source;
 mod summary;
 mod verifier;

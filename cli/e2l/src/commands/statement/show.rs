@@ -5,7 +5,7 @@ use crate::commands::usage::note_unconfirmed;
 use crate::error::CliResult;
 use crate::output::{
     Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, sanitise_json, short_id, short_stamp,
-    span, stamp,
+    span, stamp, whole_stamp,
 };
 use crate::session::Session;
 use e2l_billing::{RunPart, Statement, deed_in_words, shortened};
@@ -50,7 +50,7 @@ pub fn statement(session: &Session, checked: &CheckedStatement) -> CliResult<()>
     for said in said {
         let line = format!(
             "{} UTC  {} {}",
-            short_stamp(said.time_nano),
+            whole_stamp(said.time_nano),
             said.by.actor,
             deed_in_words(&said.deed)
         );

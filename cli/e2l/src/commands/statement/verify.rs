@@ -6,7 +6,7 @@ use super::show::text;
 use super::verdict;
 use crate::error::{CliError, CliResult, Exit};
 use crate::files::checkpoint;
-use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, short_stamp};
+use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, whole_stamp};
 use crate::session::Session;
 use crate::values::overrides::Override;
 use e2l_billing::{StatementFile, TariffMessage};
@@ -149,7 +149,7 @@ fn facts(
     verified: &VerifiedBill,
     (checkpoint, is_own): (Option<Checkpoint>, bool),
 ) -> Vec<(&'static str, String)> {
-    let said = |said: &TariffMessage| format!("by {}, {} UTC", said.by, short_stamp(said.time_nano));
+    let said = |said: &TariffMessage| format!("by {}, {} UTC", said.by, whole_stamp(said.time_nano));
     let mut facts = vec![(
         "issued",
         verified
@@ -229,7 +229,7 @@ fn not_valid(file: &StatementFile, error: &InvalidBill) -> CliError {
             ),
             None => error.to_string(),
         },
-        InvalidBill::Page { .. } | InvalidBill::Unproven(_) => quoted(error),
+        InvalidBill::Page { .. } | InvalidBill::SavedByBrowser | InvalidBill::Unproven(_) => quoted(error),
     };
     CliError::refused(
         format!("the statement is NOT valid: {why}"),

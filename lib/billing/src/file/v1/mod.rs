@@ -1,7 +1,10 @@
-//! The page of a bill of version 1. A verifier writes it again and compares the bytes, so it never changes,
+//! A bill of version 1. A verifier writes its page again and compares the bytes, so it never changes,
 //! and shares no markup or sentence with other code. No new bill uses it.
 
+mod proofs;
 mod text;
+
+pub use proofs::unpack;
 
 use crate::statement::Statement;
 use crate::tariff::record::Record;
