@@ -1,6 +1,7 @@
 //! Reads the host's clock, detects when it jumps (a *step*), and measures the offsets of other clocks.
 
 use e2l_transport::Backoff;
+use nix::time::ClockId;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Largest clock offset or step that is not recorded on the ledger, in nanoseconds.
@@ -11,6 +12,12 @@ const TOLERANCE: i64 = 500_000_000;
 pub fn now_nano() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_nanos()).unwrap_or(i64::MAX).max(1)
+}
+
+/// Returns how long the host has been suspended since it booted. [`Instant`] leaves that time out.
+pub fn suspended() -> Duration {
+    let read = |clock: ClockId| clock.now().map(Duration::from).unwrap_or_default();
+    read(ClockId::CLOCK_BOOTTIME).saturating_sub(read(ClockId::CLOCK_MONOTONIC))
 }
 
 /// Bounds on how far another clock is ahead of the collector's clock.

@@ -4,4 +4,5 @@ pub mod causes;
 pub mod clock;
 pub mod histogram;
 pub mod peers;
+pub mod pings;
 pub mod stats;

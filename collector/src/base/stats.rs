@@ -136,6 +136,8 @@ impl Stats {
 pub struct SharedStats {
     stats: Arc<Mutex<Stats>>,
     alarms_changed: Arc<Notify>,
+    /// The pings of the container engine.
+    pub pings: Arc<super::pings::Pings>,
 }
 
 impl SharedStats {
@@ -167,6 +169,11 @@ impl SharedStats {
         if has_changed {
             self.alarms_changed.notify_one();
         }
+    }
+
+    /// Returns whether the alarm `what` is raised.
+    pub fn has_alarm(&self, what: &str) -> bool {
+        self.stats.lock().alarms.contains_key(what)
     }
 
     /// Waits until an alarm has been raised or cleared since the last call. Only one task may call this.

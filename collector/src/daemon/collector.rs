@@ -15,7 +15,7 @@ use crate::pipeline::{
     Clocks, Drained, Heartbeats, Inventories, Pace, Pipeline, PipelineOptions, QuotaWatch, Renewal, Retries,
     Signing, Throttling,
 };
-use crate::reconcile::Pods;
+use crate::reconcile::{Pods, Uninspected};
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, KubernetesSource, ReplaySource, Resume,
@@ -362,6 +362,7 @@ impl Collector {
             cut: Vec::new(),
             clocks: Clocks::default(),
             pods: Pods::default(),
+            uninspected: Uninspected::default(),
             unsettled: 0,
             reported_unconfirmed: 0,
             labels: self.labels,

@@ -39,8 +39,11 @@ impl Pipeline {
             dequeued_nano: now_nano,
             labels_from: self.labels.from,
         };
-        self.pods.divide_snapshot(self.spool.recorded(), &mut inventory);
-        let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
+        let early = self.pods.divide_snapshot(self.spool.recorded(), &mut inventory);
+        let mut plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
+        plan.again.extend(early);
+        plan.events
+            .extend(self.uninspected.gaps(self.spool.recorded(), &inventory, &context));
         let mut last_id = String::new();
         for event in plan.events {
             // If the disk is nearly full, stop between two containers. The next comparison handles the

@@ -39,7 +39,7 @@ use crate::base::clock::now_nano;
 use crate::base::stats::SharedStats;
 use crate::events::LabelFilter;
 use crate::events::selector::Selector;
-use crate::reconcile::Pods;
+use crate::reconcile::{Pods, Uninspected};
 use crate::recording::{CurrentCode, NewCode, Recorder, code_name};
 use crate::source::SourceItem;
 use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError};
@@ -129,6 +129,7 @@ pub struct Pipeline {
     pub(crate) cut: Vec<Prepared>,
     pub(crate) clocks: Clocks,
     pub(crate) pods: Pods,
+    pub(crate) uninspected: Uninspected,
     /// How many containers changed during the current comparison with the container engine.
     pub(crate) unsettled: usize,
     /// How many runs the last heartbeat or inventory reported as unconfirmed, meaning that their end may have

@@ -12,6 +12,8 @@ use std::time::Duration;
 
 /// Most unconfirmed runs that a report lists by container id. Each takes about 85 bytes.
 const MOST_NAMED: usize = 32;
+/// How often a heartbeat that is due looks whether its ping is answered.
+const PING_POLL: Duration = Duration::from_millis(20);
 
 /// The state of the host's clock, and the recorded offsets of the container engine's and the peers' clocks.
 #[derive(Debug)]
@@ -78,7 +80,12 @@ impl Pipeline {
         let mut left = None;
         self.stats
             .change(|stats| left = heartbeat.left(stats, std::time::Instant::now()));
-        left
+        let is_held = left == Some(Duration::ZERO)
+            && ![NO_ANSWER, NOT_READ]
+                .iter()
+                .any(|alarm| self.stats.has_alarm(alarm))
+            && self.stats.pings.is_awaited();
+        if is_held { Some(PING_POLL) } else { left }
     }
 
     pub(super) fn beat(&mut self) {
@@ -89,6 +96,7 @@ impl Pipeline {
         let Some(heartbeats) = &mut self.heartbeat else {
             return;
         };
+        self.stats.pings.finish_heartbeat();
         let heartbeat = heartbeats.beat(&self.stats.get(), now);
         let heartbeat = Heartbeat {
             selector: self.options.selector.description(),
@@ -107,7 +115,7 @@ impl Pipeline {
     /// Lists the runs whose end may have been missed, for a heartbeat or an inventory. Remembers their
     /// number.
     fn report_unconfirmed(&mut self) -> Vec<UnconfirmedRun> {
-        if self.stats.get().alarms.contains_key(NO_ANSWER) {
+        if self.stats.has_alarm(NO_ANSWER) {
             self.spool.note_silence();
         }
         let runs = Vec::from_iter(self.unconfirmed_runs());
@@ -117,7 +125,7 @@ impl Pipeline {
     }
 
     fn unconfirmed_runs(&self) -> impl Iterator<Item = (i64, &str)> {
-        let is_reading = !self.stats.get().alarms.contains_key(NOT_READ);
+        let is_reading = !self.stats.has_alarm(NOT_READ);
         // If the source is not a container engine, nothing could confirm a run, so none is listed.
         let known = self.inventories.map(|_| self.spool.recorded());
         known

@@ -37,7 +37,7 @@ impl Pipeline {
             }
             SourceItem::Inventory(asked) => {
                 let inventory = &mut asked.inventory;
-                inventory.services = None;
+                (inventory.services, inventory.uninspected) = (None, Vec::new());
                 inventory
                     .containers
                     .retain(|(id, seen)| self.is_selected(id, seen.as_ref().map(|seen| &seen.labels)));

@@ -148,6 +148,11 @@ impl StepFinder {
         self.offset.is_some_and(|known| !offset.differs_from(known))
     }
 
+    /// Adopts an offset that [agrees](Self::agrees), so that a clock's slow drift never adds up to a step.
+    pub fn follow_drift(&mut self, offset: Ahead) {
+        self.offset = Some(offset).filter(|offset| offset.is_precise()).or(self.offset);
+    }
+
     /// Notes a time up to which the clock was not set, and all events were read.
     pub fn confirm_until(&mut self, time_nano: Option<i64>) {
         self.confirmed_nano = time_nano.map_or(self.confirmed_nano, |nano| nano.max(self.confirmed_nano));

@@ -140,6 +140,8 @@ pub struct Inventory {
     pub read_nano: Option<i64>,
     /// The inspected containers by id, with `None` for one that does not exist.
     pub containers: Vec<(String, Option<Inspected>)>,
+    /// The containers whose inspection has failed.
+    pub uninspected: Vec<String>,
     /// Ids of all containers that existed when the round began. Set in the round's last part.
     pub listed: Option<BTreeSet<String>>,
     /// Stream number of the last event that was read before the containers were listed.

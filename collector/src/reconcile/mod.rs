@@ -17,6 +17,7 @@ mod narrowing;
 mod pods;
 mod runs;
 mod services;
+mod uninspected;
 
 pub use crate::base::clock::Ahead;
 pub use clock_steps::{ClockStep, StepFinder, changes_usage};
@@ -24,6 +25,7 @@ pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase
 pub use known::{Container, Known, Limits};
 pub use narrowing::narrow_gap;
 pub use pods::{PodLimits, Pods};
+pub use uninspected::Uninspected;
 
 use e2l_ledger::Action;
 use e2l_ledger::attributes::{IMAGE_LABELS, MISSING, is_image_unread};

@@ -11,12 +11,14 @@ use e2l_usage::{Meter, Share};
 use std::collections::{BTreeMap, HashMap};
 
 /// The pod that a container belongs to.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PodLimits {
     /// The pod's id.
     pub id: String,
     /// The limits and requests that its containers share.
     pub resources: Resources,
+    /// The id and the name of each of its containers, if the container engine lists them.
+    pub members: Vec<(String, String)>,
 }
 
 #[derive(Debug, Default)]
@@ -40,12 +42,16 @@ pub struct Pods {
     by_id: HashMap<String, Pod>,
     /// The id of each container's pod.
     of_container: HashMap<String, String>,
+    /// Whether all containers have been inspected once, so that every member is known.
+    is_complete: bool,
 }
 
 impl Pods {
     /// Learns the pods of a snapshot, and replaces each container's limits by its share. A share that differs from the
     /// record is then inferred like any other change of limits.
-    pub fn divide_snapshot(&mut self, known: &Known, inventory: &mut Inventory) {
+    ///
+    /// Until every member is known, recorded ones are taken out of the snapshot. Returns their ids, for another inspection.
+    pub fn divide_snapshot(&mut self, known: &Known, inventory: &mut Inventory) -> Vec<String> {
         for (id, seen) in inventory
             .containers
             .iter()
@@ -61,11 +67,36 @@ impl Pods {
                 None => self.leave(id),
             }
         }
+        self.is_complete |= inventory.listed.is_some();
+        let is_early = |(id, _): &mut (String, _)| {
+            let has_limits = self
+                .pod_of(id)
+                .is_some_and(|pod| pod.resources != Resources::default());
+            !self.is_complete && has_limits && known.limits().get(id).is_some()
+        };
+        let early = Vec::from_iter(inventory.containers.extract_if(.., is_early).map(|(id, _)| id));
         for (id, seen) in &mut inventory.containers {
             if let Some((seen, share)) = seen.as_mut().zip(self.pod_of(id).and_then(|pod| pod.share(id))) {
                 // The share of a container that does not run changes nothing.
                 let recorded = known.limits().get(id).filter(|_| !seen.phase.is_alive());
                 seen.resources = Some(recorded.cloned().unwrap_or(share));
+            }
+        }
+        early
+    }
+
+    /// Adds the members that were recorded as running before this collector started. Until they are inspected, their
+    /// shares stand for their own limits.
+    fn recall(&mut self, known: &Known, pod: &PodLimits) {
+        for (id, name) in &pod.members {
+            let is_running = known.container(id).is_some_and(|entry| entry.phase.is_alive());
+            if let Some(share) = known
+                .limits()
+                .get(id)
+                .filter(|_| is_running && !self.of_container.contains_key(id))
+            {
+                let member = self.join(id, pod, share);
+                (member.name, member.is_running) = (name.clone(), true);
             }
         }
     }
@@ -77,6 +108,9 @@ impl Pods {
             return Vec::new();
         }
         let (id, action) = (&event.actor_id, Action::of(&event.action));
+        if let Some(pod) = pod.filter(|_| !self.is_complete) {
+            self.recall(known, pod);
+        }
         if let Some((pod, own)) = pod.zip(event.facts.as_ref().and_then(|facts| facts.resources.as_ref())) {
             self.join(id, pod, own).name = event.attributes.get("name").cloned().unwrap_or_default();
         }

@@ -571,3 +571,26 @@ fn a_container_that_is_not_listed_runs_only_if_it_came_after_the_list() {
     });
     assert_eq!(running, [1, 0]);
 }
+
+#[test]
+fn a_container_that_cannot_be_inspected_is_a_gap_each_hour() {
+    let (known, model) = life(&["start"], 2);
+    let inventory = Inventory {
+        uninspected: vec![model.state.id, "d".repeat(64)],
+        ..Inventory::default()
+    };
+    let mut uninspected = Uninspected::default();
+    let gaps = [1000, 1060, 4600].map(|second| {
+        let gaps = uninspected.gaps(
+            &known,
+            &inventory,
+            &Context {
+                now_nano: second * SECOND,
+                ..CONTEXT
+            },
+        );
+        let from = |gap: &Event| gap.attributes["from"].parse::<i64>().unwrap() / SECOND;
+        Vec::from_iter(gaps.iter().map(|gap| (gap.actor_id.starts_with('d'), from(gap))))
+    });
+    assert_eq!(gaps, [vec![(true, 100)], vec![], vec![(true, 1000)]]);
+}

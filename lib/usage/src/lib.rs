@@ -87,7 +87,7 @@ pub use rows::{
     CONTAINER_FIELDS, COUNT_FIELDS, container_fields, line_object, measured_fields, measured_fields_of,
     meter_objects, paused, quantity_fields, run_fields, run_object,
 };
-pub use runs::life::{End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
+pub use runs::life::{ClockStep, End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
 pub use runs::life_events::LifeEvents;
 pub use runs::share::Share;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};

@@ -1,6 +1,6 @@
 //! Measures a container engine's clock whenever the [`StepFinder`] calls for it.
 
-use crate::base::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano, suspended};
 use crate::reconcile::{StepFinder, changes_usage};
 use crate::source::interface::{SourceItem, Sourced};
 use e2l_ledger::event::{EventKind, Observation};
@@ -16,6 +16,11 @@ const PAUSE: Duration = Duration::from_secs(30);
 pub trait EngineClock: Send + Sync {
     /// Returns how far it is ahead of the collector's; `None` if the container engine does not say.
     fn ahead(&self) -> impl Future<Output = Option<Ahead>> + Send;
+
+    /// Returns whether it is on another host, and so goes on while the collector's is suspended.
+    fn is_remote(&self) -> bool {
+        false
+    }
 }
 
 /// The clock of a container engine that runs on the collector's host.
@@ -68,6 +73,7 @@ impl<C: EngineClock> ClockWatch<C> {
                 (*read, None)
             }
             SourceItem::Inventory(state) if self.finder.agrees(self.offset(state.ahead)) => {
+                self.finder.follow_drift(self.offset(state.ahead));
                 self.finder.confirm_until(state.inventory.read_nano);
                 return Vec::new();
             }
@@ -111,6 +117,12 @@ impl<C: EngineClock> ClockWatch<C> {
     }
 
     fn steady(&self, moment: Instant) -> i64 {
-        i64::try_from(moment.saturating_duration_since(self.origin).as_nanos()).unwrap_or(i64::MAX)
+        let suspended = if self.clock.is_remote() {
+            suspended()
+        } else {
+            Duration::ZERO
+        };
+        i64::try_from((moment.saturating_duration_since(self.origin) + suspended).as_nanos())
+            .unwrap_or(i64::MAX)
     }
 }

@@ -1,7 +1,7 @@
 //! Raises an alarm while a container engine delivers events but fails other requests.
 
 use crate::base::stats::SharedStats;
-use crate::source::interface::NO_ANSWER;
+use crate::source::interface::{NO_ANSWER, NOT_READ};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -78,8 +78,7 @@ impl EngineHealth {
     }
 }
 
-/// Pings the container engine with `ask` at the interval `every`, while the collector is subscribed to its
-/// events. `epoch` is odd during a subscription.
+/// Pings the container engine with `ask` at the interval `every`, before each heartbeat, and when `epoch` changes.
 pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
     stats: SharedStats,
     every: Duration,
@@ -88,11 +87,13 @@ pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
 ) {
     loop {
         // While disconnected, the task that reads events raises its own alarm.
-        let is_subscribed = !epoch.borrow_and_update().is_multiple_of(2);
-        let failure = if is_subscribed { ask().await.err() } else { None };
+        let is_disconnected = epoch.borrow_and_update().is_multiple_of(2) && stats.has_alarm(NOT_READ);
+        let failure = if is_disconnected { None } else { ask().await.err() };
         stats.set_alarm_because(NO_ANSWER, failure.map(|why| why.to_string()));
+        stats.pings.conclude();
         tokio::select! {
             () = sleep(every) => {}
+            () = stats.pings.wanted() => {}
             changed = epoch.changed() => if changed.is_err() {
                 return;
             }

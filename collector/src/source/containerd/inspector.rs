@@ -151,6 +151,8 @@ impl<S: ReadState> Inspector<S> {
         // A container in a namespace that is no longer recorded counts as gone too. Otherwise it would be
         // billed for ever.
         let gone = names.iter().filter(|name| !is_partial && !listed.contains(*name));
+        let failed = seen.iter().filter(|seen| seen.there.is_none());
+        let uninspected = failed.map(|seen| seen.name.clone()).collect();
         let mut containers: Vec<_> = gone.map(|name| (name.clone(), None)).collect();
         containers.extend(seen.into_iter().filter_map(|seen| {
             let there = self.with_start(seen.there?, seen.pid);
@@ -162,6 +164,7 @@ impl<S: ReadState> Inspector<S> {
                 asked_at,
                 read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                 containers,
+                uninspected,
                 listed: (!is_partial).then_some(listed),
                 listed_at: asked_at,
                 whole,

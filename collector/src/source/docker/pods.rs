@@ -9,6 +9,7 @@ use crate::reconcile::PodLimits;
 use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::common::outflow::Stage;
 use crate::source::interface::{LeftOut, SourceItem};
+use e2l_ledger::attributes::MISSING;
 use e2l_ledger::event::EventKind;
 use std::collections::HashMap;
 use std::time::Duration;
@@ -78,6 +79,7 @@ impl PodmanPods {
         labels: &mut Labels,
     ) -> (Option<PodLimits>, bool) {
         let Some(pod) = self.pod(&pod_id).await else {
+            labels.insert(MISSING.to_owned(), "the pod's limits and labels".to_owned());
             return (None, false);
         };
         pod.labels
@@ -87,6 +89,12 @@ impl PodmanPods {
             Some(PodLimits {
                 id: pod_id,
                 resources: pod.resources(),
+                members: pod
+                    .containers
+                    .iter()
+                    .flatten()
+                    .map(|one| (one.id.clone(), one.name.clone()))
+                    .collect(),
             }),
             pod.infra == container,
         )
@@ -110,7 +118,15 @@ impl Stage for PodmanPods {
                 };
                 match self.join(id, &event.actor_id, &mut event.attributes).await {
                     (_, true) => *given = SourceItem::LeftOut(LeftOut::of(sourced.print)),
-                    (pod, false) => sourced.pod = pod.map(Box::new),
+                    (pod, false) => {
+                        // A container's own limits would count in place of its share.
+                        event
+                            .facts
+                            .iter_mut()
+                            .filter(|_| pod.is_none())
+                            .for_each(|facts| facts.resources = None);
+                        sourced.pod = pod.map(Box::new);
+                    }
                 }
             }
             SourceItem::Inventory(state) => {
@@ -121,7 +137,10 @@ impl Stage for PodmanPods {
                     };
                     match self.join(pod.id, id, &mut seen.labels).await {
                         (_, true) => *found = None,
-                        (pod, false) => seen.pod = pod,
+                        (pod, false) => {
+                            seen.resources.take_if(|_| pod.is_none());
+                            seen.pod = pod;
+                        }
                     }
                 }
             }

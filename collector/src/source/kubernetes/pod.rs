@@ -173,6 +173,7 @@ impl Pod {
     /// Returns the limits and requests that the containers share.
     pub fn limits(&self) -> PodLimits {
         PodLimits {
+            members: Vec::new(),
             id: self.uid.clone(),
             resources: self.resources.clone(),
         }

@@ -74,7 +74,8 @@ impl Pricing<'_> {
 
 impl Findings {
     fn of(scopes: &[VersionScope<'_>], book: &UsageBook<'_>, time: Interval, others: &Coverage) -> Self {
-        let (mut findings, mut matched) = (Self::default(), BTreeSet::new());
+        let (mut findings, mut matched, mut matched_lines) =
+            (Self::default(), BTreeSet::new(), BTreeSet::new());
         // When a proposed version is checked, the containers that it will bill may not exist yet. So a container
         // that ran before the version begins also counts as a match.
         let matches = |usage: &ContainerUsage<'_>, times: &[Interval]| {
@@ -103,14 +104,20 @@ impl Findings {
                         findings.note(usage, scope, &runs, others);
                     }
                 }
-                findings
-                    .unmatched_lines
-                    .extend((!is_matched).then(|| (line.rate.name.clone(), line.rate.of.clone())));
+                let lines = if is_matched {
+                    &mut matched_lines
+                } else {
+                    &mut findings.unmatched_lines
+                };
+                lines.insert((line.rate.name.clone(), line.rate.of.clone()));
             }
         }
         findings
             .unmatched_selectors
             .retain(|selector| !matched.contains(selector));
+        findings
+            .unmatched_lines
+            .retain(|line| !matched_lines.contains(line));
         findings.shared_services.retain(|_, projects| projects.len() > 1);
         findings
     }

@@ -197,7 +197,7 @@ impl<'a> IndexedWitness<'a> {
                     .iter()
                     .map(|run| Interval::new(run.time.from, run.time.from));
                 let runs = life.runs.iter().flat_map(|run| run.time.without(&doubtful));
-                Vec::from_iter(runs.chain(starts))
+                Vec::from_iter(runs.chain(starts).chain(life.around_clock_steps()))
             });
         let widened = |time: Interval| {
             Interval::new(

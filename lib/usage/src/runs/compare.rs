@@ -204,7 +204,14 @@ impl Life {
     /// The leader decides whose events reach the ledger first, and so whose recording is used. Without this
     /// step, a nearly empty first recording would hide the container's runs.
     pub(crate) fn may_have_run(&mut self, other: &Self, recorder: &str) {
-        let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
+        let counted = merged(
+            [
+                run_times(&self.runs),
+                self.unknown_times(),
+                self.clock_differences(other),
+            ]
+            .concat(),
+        );
         // A run that has not ended counts up to its collector's last report. Two collectors report at
         // different times, so such runs need a wider margin.
         for (is_open, least) in [(false, REPORT_DELAY.unsigned_abs()), (true, LAG)] {
@@ -249,8 +256,34 @@ impl Life {
             .iter()
             .chain(&other.unknown)
             .filter(|unknown| !is_from_another_actor(&unknown.why, recorder))
-            .map(|unknown| unknown.time);
+            .map(|unknown| unknown.time)
+            .chain(self.clock_differences(other));
         Interval::new(from.unwrap_or(i64::MIN), to).without(&merged(unseen.collect()))
+    }
+
+    /// Returns the times around each step of the clock, by the old clock and the new one. Another collector may date the
+    /// step anywhere in them.
+    pub fn around_clock_steps(&self) -> impl Iterator<Item = Interval> {
+        let moments = self.clock_steps.iter().flat_map(|step| [step.old, step.new]);
+        moments.map(|nano| {
+            Interval::new(
+                nano.saturating_sub_unsigned(LAG),
+                nano.saturating_add_unsigned(LAG),
+            )
+        })
+    }
+
+    /// Returns the times in which `other` may differ only because a clock was set. This life's own word excuses no more
+    /// than the times that its clock has skipped, in which it counts nothing.
+    fn clock_differences(&self, other: &Self) -> Vec<Interval> {
+        let skipped = self
+            .clock_steps
+            .iter()
+            .map(|step| Interval::new(step.old, step.new));
+        let around = other
+            .around_clock_steps()
+            .filter(|_| !self.clock_steps.is_empty());
+        skipped.chain(around).collect()
     }
 
     /// Returns the time up to which this life says whether the container ran. If its last run has ended while
@@ -272,9 +305,11 @@ impl Life {
     }
 }
 
-/// Returns whether two collectors' runs of a container have the same start, within a second.
+/// Returns whether two collectors' runs of a container have the same start, within a second. The part of a run after a
+/// step of the clock has no start of its own.
 fn is_same_run(one: &Run, other: &Run) -> bool {
     one.time.from.abs_diff(other.time.from) <= REPORT_DELAY.unsigned_abs()
+        || one.is_continued && other.time.contains(one.time.from)
 }
 
 /// Returns the parts of the uncertain intervals that lie after `moment`.

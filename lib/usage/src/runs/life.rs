@@ -56,6 +56,22 @@ impl Run {
     }
 }
 
+/// The moment at which a container engine's clock was set, as one collector dates it. Nanoseconds since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ClockStep {
+    /// That moment by the old clock.
+    pub old: i64,
+    /// That moment by the new clock.
+    pub new: i64,
+}
+
+impl ClockStep {
+    /// Returns the first time that only the new clock can have shown.
+    pub(super) fn after(self) -> i64 {
+        self.old.max(self.new).saturating_add(1)
+    }
+}
+
 /// The reason why some usage is uncertain.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub enum Uncertainty {
@@ -176,6 +192,8 @@ pub struct Life {
     /// The intervals that a clock has shown once more after it was set back, and in which the container ran both
     /// times, or may have. The highest quantities count them again.
     pub repeated: Vec<Interval>,
+    /// The steps of its container engine's clock, in the order of the ledger.
+    pub clock_steps: Vec<ClockStep>,
     /// The intervals in which it is uncertain whether the container was paused. Host-wide gaps are not listed
     /// here: see `runs_with_gaps`.
     pub unknown_pauses: Vec<Unknown>,

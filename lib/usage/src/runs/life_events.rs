@@ -3,7 +3,7 @@
 mod clock_steps;
 
 use super::chunked_list::{ChunkPosition, ChunkedList};
-use super::life::{End, Life, Run, Uncertainty, Unknown};
+use super::life::{ClockStep, End, Life, Run, Uncertainty, Unknown};
 use super::limits::LimitHistory;
 use crate::collector::watch::{Loss, Watch};
 use crate::interval::{Interval, LedgerPlace, merged};
@@ -14,7 +14,6 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use clock_steps::NEVER;
 pub(crate) use clock_steps::clock_step;
 
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
@@ -139,6 +138,8 @@ pub struct LifeEvents {
     /// The events before each time that the container engine's clock was set, oldest first. The other fields have only
     /// the later events, except for `limits`.
     earlier: Vec<LifeEvents>,
+    /// In one of `earlier`: the step that has ended it.
+    ending_step: Option<ClockStep>,
     /// If a run went on when the clock was last set: its start, and that moment by the new clock.
     continued: Option<(Moment, i64)>,
 }
@@ -439,11 +440,11 @@ impl LifeEvents {
     /// collector.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
-        let mut life = self.runs_by_one_clock(id, watch, if self.is_clock_set() { NEVER } else { held });
+        let mut life = self.runs_by_one_clock(id, watch, self.unambiguous(&held));
         if let Some(since) = watch.unconfirmed_since(id) {
             life.mark_unconfirmed(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
         }
-        self.add_earlier(&mut life, id, watch);
+        self.add_earlier(&mut life, id, watch, &held);
         life.mark_uncertain_pauses(watch);
         life.set_limits(self.limits, watch);
         life

@@ -89,6 +89,39 @@ fn current_podman_counts_a_pod_once_and_for_its_project() {
     assert_counts(&sum, "memory_byte_seconds", f64::from(64 << 20) * seconds);
 }
 
+#[test]
+#[ignore = "current engines"]
+fn current_podman_counts_a_pod_once_across_a_restart_of_the_collector() {
+    let Some(engine) =
+        PodmanEngine::start("current_podman_counts_a_pod_once_across_a_restart_of_the_collector")
+    else {
+        return;
+    };
+    let podman = |line: &str| engine.podman(&Vec::from_iter(line.split(' ')));
+    let run = |options: &str, seconds: u32| {
+        podman(&format!(
+            "run --pod=shop {options} {} /bin/sleep {seconds}",
+            engine.image()
+        ))
+    };
+    let network = reporting_often(&[], "");
+    let collector = CollectorProcess::of_source(&network, 1, &engine.source());
+    wait_for(&network, "inventory", 1);
+    podman("pod create --network=none --name=shop --cpus=0.5 --label=com.docker.compose.project=shop");
+    run("-d --name=main", 3600);
+    wait_for(&network, "start", 1);
+    collector.stop(&network);
+    run("--name=job", 4);
+    let _collector = CollectorProcess::of_source(&network, 1, &engine.source());
+    wait_for(&network, "die", 1);
+    settle(&network);
+    podman("kill main");
+    wait_for(&network, "die", 2);
+    let usage =
+        |more: &[&str]| network.json("user", &[&["usage", "--since=1h", "--by=project"], more].concat());
+    assert_counts(&usage(&[]), "cpu_seconds", 0.5 * seconds(&usage(&["--runs"])));
+}
+
 const PODS: &str = r#"
 {apiVersion: v1, kind: Pod, metadata: {name: shared}, spec: {restartPolicy: Never,
   resources: {requests: {cpu: 250m, memory: 64Mi}, limits: {cpu: 500m, memory: 128Mi}},

@@ -24,10 +24,11 @@ fn a_run_is_certain_only_up_to_a_hung_engines_last_answer() {
     engine.freeze(true);
     engine.kill_process(process);
     let truth = (now_nano() - started) as f64 / 1e9;
-    let [least, _] = wait_until("the run is unconfirmed", TIMEOUT * 2, || {
-        Some(range(&network, "run_seconds")).filter(|[least, most]| least + 10.0 < *most)
+    wait_until("the run is unconfirmed", TIMEOUT * 2, || {
+        let [least, most] = range(&network, "run_seconds");
+        assert!(least <= truth, "{least} for {truth}");
+        (least + 10.0 < most).then_some(())
     });
-    assert!(least <= truth, "{least} for {truth}");
     engine.freeze(false);
     wait_for(&network, "die", 1);
     let [least, most] = range(&network, "run_seconds");

@@ -113,7 +113,7 @@ fn warn(session: &Session, findings: &Findings, when: &str) {
     if !findings.doubtful_labels.is_empty() {
         session.warn(&format!(
             "these containers are not billed, because the label that would select them may be their image's: {}. \
-             If they are the customer's, select them with container=NAME",
+             If they are the customer's, select them with container=NAME in a new version, or run them from an image without that label",
             some_of(findings.doubtful_labels.iter())
         ));
     }

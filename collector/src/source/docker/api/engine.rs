@@ -42,6 +42,10 @@ impl EngineClock for Endpoint {
         let shown = nano(info(self).await.ok()?.system_time.as_deref())?;
         Some(Ahead::shown_between(shown, before, now_nano()))
     }
+
+    fn is_remote(&self) -> bool {
+        !self.is_local()
+    }
 }
 
 fn host(info: &SystemInfo, dialect: Dialect) -> EngineHost {

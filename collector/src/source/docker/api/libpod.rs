@@ -37,7 +37,7 @@ pub async fn complete(engine: &Endpoint, seen: &mut Inspected) -> Result<(), Eng
     seen.started_nano = restored.or(seen.started_nano);
     seen.pod = (!pod.is_empty()).then(|| PodLimits {
         id: pod,
-        resources: Resources::default(),
+        ..PodLimits::default()
     });
     Ok(())
 }
@@ -51,10 +51,20 @@ pub struct Pod {
     pub infra: String,
     #[serde(rename = "Labels")]
     pub labels: Option<Labels>,
+    #[serde(rename = "Containers")]
+    pub containers: Option<Vec<Member>>,
     cpu_quota: Option<i64>,
     cpu_period: Option<i64>,
     cpuset_cpus: Option<String>,
     memory_limit: Option<i64>,
+}
+
+/// A container in a pod's inspection.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub struct Member {
+    pub id: String,
+    pub name: String,
 }
 
 impl Pod {

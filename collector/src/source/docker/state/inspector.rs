@@ -232,7 +232,7 @@ impl Inspector {
             return Ok(());
         };
         let mut before: Option<EngineEvent> = None;
-        let mut ids = ids.to_vec();
+        let (asked, mut ids) = (ids, ids.to_vec());
         for _ in 0..TRIES {
             let asked_at = self.intake.number();
             let asked_nano = now_nano().saturating_add(round.engine.ahead.least_nano);
@@ -284,6 +284,7 @@ impl Inspector {
                     read_nano: (!round.epoch.is_multiple_of(2))
                         .then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                     containers,
+                    uninspected: asked.iter().filter(|id| !ids.contains(id)).cloned().collect(),
                     whole: listed.is_some() && !round.is_incomplete.load(Ordering::Relaxed),
                     listed,
                     listed_at: round.begun_at,

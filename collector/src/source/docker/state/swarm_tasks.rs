@@ -98,7 +98,9 @@ impl TaskWatch {
                     options.every
                 }
                 Err(error) => {
-                    tracing::warn!(address = %self.address, %error, "cannot list the Swarm's tasks");
+                    if manages {
+                        tracing::warn!(address = %self.address, %error, "cannot list the Swarm's tasks");
+                    }
                     if error.is_refusal() {
                         self.health.mark_failing(RequestKind::Tasks, error);
                     }

@@ -6,15 +6,12 @@
 use super::{LifeEvents, Moment};
 use crate::collector::watch::Watch;
 use crate::interval::{Interval, merged};
-use crate::runs::life::{End, Life};
+use crate::runs::life::{ClockStep, End, Life};
 use e2l_ledger::Action;
 use e2l_ledger::attributes::STEPPED;
 use e2l_ledger::event::{Event, EventKind};
 use std::mem::take;
 use std::ops::RangeInclusive;
-
-/// When inventories count in a history with eras. They are dated by the collector's clock, which names no era.
-pub(super) const NEVER: RangeInclusive<i64> = i64::MAX..=i64::MAX;
 
 /// If a container's event says that the clock was set, returns by how many nanoseconds it was set forward.
 pub fn clock_step(event: &Event) -> Option<i64> {
@@ -49,7 +46,12 @@ impl LifeEvents {
         let Some(by) = clock_step(event) else { return };
         let now = event.time_nano;
         let mut ended = take(self);
-        let start = ended.interrupt(now.saturating_sub(by));
+        let step = ClockStep {
+            old: now.saturating_sub(by),
+            new: now,
+        };
+        let start = ended.interrupt(step.old);
+        ended.ending_step = Some(step);
         *self = Self {
             limits: take(&mut ended.limits),
             earlier: take(&mut ended.earlier),
@@ -81,14 +83,34 @@ impl LifeEvents {
         Some(continued.map_or(run.started, |(start, _)| start))
     }
 
+    /// Cuts `held` to the times that the clock has shown in this era alone. Inventories name no era, and count only then.
+    pub(super) fn unambiguous(&self, held: &RangeInclusive<i64>) -> RangeInclusive<i64> {
+        let steps = self.earlier.iter().filter_map(|era| era.ending_step);
+        steps.map(ClockStep::after).fold(*held.start(), i64::max)..=*held.end()
+    }
+
     /// Adds the runs of the earlier eras to `life`, which has those of this one.
-    pub(super) fn add_earlier(&mut self, life: &mut Life, id: &str, watch: &Watch) {
+    pub(super) fn add_earlier(
+        &mut self,
+        life: &mut Life,
+        id: &str,
+        watch: &Watch,
+        held: &RangeInclusive<i64>,
+    ) {
         if !self.is_clock_set() {
             return;
         }
         let mut possible = life.possible_times();
+        life.clock_steps = self.earlier.iter().filter_map(|era| era.ending_step).collect();
+        // An era's inventories are those before each later step, and after each earlier one.
+        let mut ends = Vec::from_iter(life.clock_steps.iter().rev().scan(*held.end(), |end, step| {
+            *end = step.old.min(step.new).min(*end);
+            Some(*end)
+        }));
+        let mut begin = *held.start();
         for mut era in take(&mut self.earlier) {
-            let mut part = era.runs_by_one_clock(id, watch, NEVER);
+            let mut part = era.runs_by_one_clock(id, watch, begin..=ends.pop().unwrap_or(i64::MIN));
+            begin = era.ending_step.map_or(begin, |step| step.after().max(begin));
             possible.extend(part.possible_times());
             life.runs.append(&mut part.runs);
             life.unknown.append(&mut part.unknown);

@@ -1,0 +1,82 @@
+//! A run across a step of the clock, beside other collectors' records and inventories.
+
+use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
+use e2l_ledger::attributes::STEPPED;
+use e2l_ledger::event::{Event, Observation};
+use e2l_usage::{Life, Watch};
+
+/// The clock is set forward `by` seconds when it shows `old`.
+fn step(old: i64, by: i64) -> Event {
+    let mut step = event("clock", old + by);
+    step.attributes
+        .insert(STEPPED.to_owned(), (by * SECOND).to_string());
+    step
+}
+
+fn listing(times: &[i64]) -> Watch {
+    let listed = [("containers", format!("{ID}@{}", 5000 * SECOND))];
+    watch(&Vec::from_iter(times.iter().map(|second| {
+        said("inventory", Observation::Observed, *second, &listed)
+    })))
+}
+
+fn run(steps: &[Event], end: i64) -> Life {
+    let (start, die) = (
+        inspected("start", 5000, 5000, None),
+        inspected("die", end, 5000, Some(end)),
+    );
+    Life::of(
+        ID,
+        [&start].into_iter().chain(steps).chain([&die]),
+        &listing(&[0, 20_000]),
+    )
+}
+
+#[test]
+fn a_witness_that_dates_a_step_a_minute_apart_does_not_contradict() {
+    for (by, apart) in [5, -5, 3600, -3600]
+        .into_iter()
+        .flat_map(|by| [(by, 50), (by, -50)])
+    {
+        let (own, witnessed) = (
+            run(&[step(6000, by)], 6100 + by),
+            run(&[step(6000 + apart, by)], 6100 + by),
+        );
+        assert_eq!(
+            own.contradicted(Some(&witnessed), &listing(&[0, 20_000])),
+            [],
+            "{by} {apart}"
+        );
+    }
+}
+
+#[test]
+fn a_step_that_only_one_has_seen_excuses_no_added_time() {
+    let contradicted =
+        |own: Life, witnessed: Life| own.contradicted(Some(&witnessed), &listing(&[0, 20_000]));
+    assert_ne!(contradicted(run(&[step(6000, -3600)], 6100), run(&[], 6100)), []);
+    assert_ne!(contradicted(run(&[], 9700), run(&[step(6000, 3600)], 9700)), []);
+}
+
+#[test]
+fn inventories_after_a_step_show_that_the_run_went_on() {
+    let history = [
+        inspected("start", 5000, 5000, None),
+        step(6000, 2),
+        gap(9000, 9100, "gone"),
+        event("destroy", 9100),
+    ];
+    let watch = listing(&[5500, 9000]);
+    assert_eq!(
+        seconds(Life::of(ID, &history, &watch).measure(ALWAYS, &watch).run),
+        (3998, 4098)
+    );
+}
+
+#[test]
+fn a_replacing_collector_continues_a_run_after_a_step() {
+    let watch = listing(&[5500, 7000]);
+    let mut life = Life::of(ID, &[inspected("start", 5000, 5000, None), step(6000, 2)], &watch);
+    life.continue_with(&watch, &run(&[], 9002));
+    assert_eq!(seconds(life.measure(ALWAYS, &watch).run), (4000, 4000));
+}
