@@ -176,7 +176,8 @@ fn a_statement_that_the_old_rules_make_too_high_is_undecided() {
     );
 
     // The host was billed in full already.
-    let late = december(&office.0, "late", "web", Some(Resources::default()));
+    let mut late = december(&office.0, "late", "web", Some(Resources::default()));
+    late.push(office.0.report("heartbeat", -1, &[]));
     office.record(late);
-    assert_eq!(office.statement("draft --until now")["total"], "0.00");
+    assert_eq!(office.statement("draft")["total"], "0.00");
 }

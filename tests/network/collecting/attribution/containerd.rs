@@ -49,7 +49,7 @@ fn a_container_of_nerdctl_has_its_name_and_counts_once_for_two_collectors() {
     agree(&network, "shop", "project=shop", |text| {
         text.replace("minimum_seconds = 60", "")
     });
-    let lines = &draft(&network, "shop", &["--until", "now"])["lines"];
+    let lines = &draft(&network, "shop", &["--until", "1s"])["lines"];
     let billed: f64 = lines[0]["quantity"].as_str().unwrap().parse().unwrap();
     assert!(
         truth.contains(&billed) && lines[1]["quantity"] == "1",
