@@ -1,0 +1,453 @@
+#!/usr/bin/env python3
+"""Verifies bills of version 2, from docs/spec alone.
+
+Usage: bill.py GENESIS BILL...
+
+A bill verifies if its proofs hold and are complete, its statement follows from them by rules 2 and is the one that its issuer
+has signed, and its page is the one that the template gives. That is no verdict: a cancelled or contradicted bill verifies too.
+"""
+import base64
+import json
+import re
+import struct
+import sys
+import zlib
+from collections import defaultdict
+from collections.abc import Iterator
+from datetime import UTC, date, datetime, timedelta
+from fractions import Fraction
+from itertools import pairwise, zip_longest
+from pathlib import Path
+from typing import Any
+
+import billing_rules as rules
+import check_vectors as formats
+import jinja2
+from bill_proofs import (
+    DAY,
+    EVER,
+    SECOND,
+    Calendar,
+    Container,
+    Exchange,
+    Issue,
+    Json,
+    Ledger,
+    Refused,
+    Span,
+    Version,
+    View,
+    both,
+    limit_in,
+    merged,
+    minus,
+    parse,
+    require,
+    times,
+)
+from billing_rules import HIGHEST, LOWEST, ZERO, Correction, Life, Line, rounded
+
+OPENING, CLOSING = '<template id="e2l-proofs">', "</template>\n</html>"
+LINE_BYTES = 900
+REASONS = ("not inspected", "not told", "before the collector", "limits read late", "gap: unread", "gap: dropped", "gap: reset",
+           "gap: rejected", "gap: delayed", "limits not read", "a collector cannot confirm a run", "a clock was set")
+
+
+# --- Numbers and times as text ------------------------------------------------------------------------------
+def fixed(number: Fraction | int, decimals: int) -> str:
+    scaled = Fraction(number) * 10**decimals
+    require(scaled.denominator == 1, f"{number} has more than {decimals} decimals")
+    digits = str(abs(scaled.numerator)).rjust(decimals + 1, "0")
+    return ("-" if number < 0 else "") + (f"{digits[:-decimals]}.{digits[-decimals:]}" if decimals else digits)
+
+
+def exact(number: Fraction) -> str:
+    for decimals in range(number.denominator.bit_length()):
+        if 10**decimals % number.denominator == 0:
+            return fixed(number, decimals)
+    return str(number)
+
+
+def rfc3339(moment: int) -> str:
+    return f"{datetime.fromtimestamp(moment // SECOND, UTC):%Y-%m-%dT%H:%M:%S}.{moment % SECOND:09}Z"
+
+
+def nanoseconds(text: str) -> int:
+    return int(datetime.fromisoformat(f"{text[:19]}Z").timestamp()) * SECOND + int(text[20:29])
+
+
+def compact(value: Any) -> str:
+    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+
+
+def optional(**fields: Any) -> Json:
+    return {name: value for name, value in fields.items() if value}
+
+
+# --- The statement's JSON (billing.md, "JSON" and "Witnesses") ----------------------------------------------
+def listed(lives: set[Life]) -> Json | None:
+    return {"count": len(lives), "names": sorted(life.container.name for life in lives)[:20]} if lives else None
+
+
+def reasons_of(line: Line) -> list[str]:
+    """All that is uncertain, while the line selects them, about the containers whose quantities differ."""
+    found = set()
+    for life in {piece.life for piece in line.usage.pieces if piece.adds[LOWEST] != piece.adds[HIGHEST]}:
+        selected = both([line.span], life.container.billed(line.version, line.rate))
+        found |= {doubt.reason for doubts in life.doubt.values() for doubt in doubts if both(times([doubt]), selected)}
+        if both(life.repeated, selected):
+            found.add("a clock was set")
+    if line.rate.meter in ("cpu", "memory") and any(piece.life.resources(piece.since) is None for piece in line.usage.pieces):
+        found.add("limits not read")
+    return sorted(found, key=REASONS.index)
+
+
+def line_json(number: int, line: Line) -> Json:
+    rate, version, usage = line.rate, line.version, line.usage
+    adding = [piece for piece in usage.pieces if any(piece.adds)]
+    limits, without_limit, unknown_limit = defaultdict(set), set(), set()
+    for piece in usage.pieces if rate.meter in ("cpu", "memory") else []:
+        resources = piece.life.resources(piece.since)
+        limit = resources and limit_in(resources, rate.counts)
+        if resources is None or (limit is None and rate.default_limit is None and not max(piece.life.limits(rate, piece.since))):
+            if not piece.adds[version.bills]:
+                unknown_limit.add(piece.life)
+        elif limit is None and piece.adds[version.bills]:
+            without_limit.add(piece.life)
+        if resources:
+            limits[piece.life].add(limit)
+    tiers = [{"above": exact(above), "quantity": exact(units), "price": exact(price)}
+             for (above, price), units in zip(rate.prices, line.tiers[version.bills], strict=True) if units]
+    return {
+        "number": number, "name": rate.name, "tariff_version": version.number, "since": rfc3339(line.span[0]),
+        "until": rfc3339(line.span[1]), "per": rate.per, **optional(basis=rate.is_request and "requests"),
+        "quantity": exact(usage.total[version.bills] / rate.unit), "price": rate.json["price"],
+        **optional(tiers=rate.prices[1:] and tiers), "exact": exact(line.exact[version.bills]),
+        "amount": fixed(line.amount, version.decimals), "lowest": fixed(min(line.amounts), version.decimals),
+        "highest": fixed(max(line.amounts), version.decimals), "containers": len({piece.life for piece in adding}),
+        "runs": len({piece.run for piece in adding if piece.run}),
+        "changed_limits": sum(len(values) > 1 for values in limits.values()), "reasons": reasons_of(line),
+        **optional(default_limit=rate.json.get("default_limit"), without_limit=listed(without_limit),
+                   unknown_limit=listed(unknown_limit),
+                   above_hosts=usage.above[version.bills] and exact(usage.above[version.bills] / rate.unit)),
+    }
+
+
+def correction_json(correction: Correction) -> Json:
+    number, line, before, now = correction
+    amounts = {"before": before.amount, "now": now.amount, "amount": now.amount - before.amount}
+    return {"statement": number, "line": line, "name": now.rate.name,
+            **{name: fixed(amount, now.version.decimals) for name, amount in amounts.items()}}
+
+
+def excess(line: Line) -> Fraction:
+    """By how much a line exceeds the amount of its lowest quantity. With tiers, that can be the higher amount."""
+    return max(line.amount - line.amounts[LOWEST], ZERO)
+
+
+def services_of(lines: list[Line], decimals: int) -> list[Json]:
+    # A group sorts as its rank and its name.
+    amounts: dict[tuple[int, str], Fraction] = defaultdict(Fraction)
+    for line in lines:
+        end, usage = line.version.bills, line.usage
+        shares: dict[Life, Fraction] = defaultdict(Fraction)
+        for piece in usage.pieces:
+            shares[piece.life] += piece.adds[end] * (piece.until - piece.since)
+        borne = sum(usage.bears[end].values())
+        for life, weight in usage.bears[end].items() if borne else []:
+            shares[life] -= usage.above[end] * weight / borne
+        groups: dict[tuple[int, str], Fraction] = defaultdict(Fraction)
+        if line.rate.meter == "month":
+            groups[2, "fees"] = usage.total[end]
+        for life, share in shares.items():
+            project, service = life.container.project, life.container.service
+            groups[(0, f"{project}/{service}" if project else service) if service else (1, "no_service")] += share
+        running = given = ZERO
+        for group in sorted(group for group, share in groups.items() if share):
+            running += line.amount * groups[group] / usage.total[end]
+            amounts[group] += rounded(running, line.version.decimals) - given
+            given = rounded(running, line.version.decimals)
+    ranked = sorted(amounts.items(), key=lambda pair: (-pair[1], pair[0]))
+    if len(ranked) > 20:
+        ranked[19:] = [((3, "others"), sum((amount for _, amount in ranked[19:]), ZERO))]
+    return [{"group": name if rank else {"service": name}, "amount": fixed(amount, decimals)} for (rank, name), amount in ranked]
+
+
+def invoice_of(issue: Issue, last: Version) -> Json | None:
+    invoices: list[Json] = [version.json["invoice"] for version in issue.versions if "invoice" in version.json]
+    if not (own := last.json.get("invoice")):
+        return issue.versions[-1].json.get("invoice")
+    tax_number = own["seller"].get("tax_number")
+    same = [one for one in invoices if one["seller"]["name"] == own["seller"]["name"]
+            and (not tax_number or one["seller"].get("tax_number", tax_number) == tax_number)]
+    return same[-1] | {"buyer": own["buyer"]}
+
+
+def late_time(lives: list[Life], version: Version, part: Span) -> Iterator[Json]:
+    for life in lives:
+        late = [(run.start, min(run.end, run.recorded - version.late)) for run in life.runs]
+        for since, until in (span for one in late for span in both(both([one], [part]), life.container.billed(version))):
+            yield {"container": life.container.id, "name": life.container.name, "since": rfc3339(since), "until": rfc3339(until)}
+
+
+def running(life: Life) -> list[Span]:
+    return merged((run.start, run.end) for run in life.runs)
+
+
+def contradicted(life: Life, witness: View) -> list[Span]:
+    """When a witness has recorded a container differently."""
+    mine, created = running(life), life.container.recordings[0].created
+    same = next((one for one in witness.containers if (one.id, one.recordings[0].created) == (life.container.id, created)), None)
+    host = life.container.collector.host(EVER).name
+    watched: list[Span] = []
+    for collector in [one.collector for one in same.recordings] if same else witness.collectors.values():
+        there = [(collector.first, collector.last)]
+        watched += minus(there if same else both(there, collector.named(host)), times(collector.gaps))
+    steps = [[(event.time - event.step, event.time) for recording in one.recordings for event in recording.events
+              if event.action == "clock" and event.step] for one in (life.container, same) if one]
+    excused = [step for side in steps for step in side]
+    differing = mine
+    if same:
+        other = Life(same, same.recordings)
+        theirs, (paused, seen_paused) = running(other), ([span for run in one.runs for span in run.paused] for one in (life, other))
+        cuts = sorted({-EVER, EVER, *(reading.since for reading in life.readings + other.readings)})
+        limits = [span for span in pairwise(cuts)
+                  if (one := life.resources(span[0])) and (two := other.resources(span[0])) and one != two]
+        differing = minus(mine, theirs) + minus(theirs, mine)
+        differing += both(both(mine, theirs), minus(paused, seen_paused) + minus(seen_paused, paused) + limits)
+        excused += times(other.doubt["runs"])
+        excused += [(time - 300 * SECOND, time + 300 * SECOND) for step in steps[1] for time in step if steps[0]]
+    return [(since, until) for since, until in minus(both(differing, watched), excused) if until - since > SECOND]
+
+
+class Computation:
+    """A statement as it follows from the ledger."""
+
+    def __init__(self, ledger: Ledger, exchange: Exchange, issue: Issue) -> None:
+        self.ledger, self.exchange, self.issue, self.height = ledger, exchange, issue, issue.json["height"]
+        self.parts = issue.parts(issue.period)
+        require(self.parts, "its period has no version of the tariff")
+        self.last = self.parts[-1][0]
+        self.views = self.read(issue, self.height)
+        self.containers = [container for view in self.views for container in view.containers]
+        self.lines = rules.lines_of(issue, self.containers)
+        self.corrections = self.corrections_at(self.height)
+        versions = [line.version for line in self.lines + [one.now for one in self.corrections]]
+        self.decimals = max(version.decimals for version in versions)
+        self.extras = [(self.last, Fraction(extra["amount"])) for extra in issue.json.get("extras", [])]
+        require(all(amount == rounded(amount, self.last.decimals) for _, amount in self.extras), "an extra has too many decimals")
+
+    def read(self, issue: Issue, height: int, closing: int = EVER) -> list[View]:
+        actors = dict.fromkeys(version.json["recorded_by"] for version in issue.versions)
+        return [View(self.ledger, self.exchange, issue, actor, height, closing) for actor in actors]
+
+    def corrections_at(self, height: int) -> list[Correction]:
+        def lines_at(issue: Issue, at: int) -> list[Line]:
+            return rules.lines_of(issue, [one for view in self.read(issue, at, issue.closing()) for one in view.containers])
+
+        return list(rules.corrections_of(self.issue, height, self.has_other_exclusions(height), lines_at))
+
+    def amounts(self, lines: list[Line]) -> list[tuple[Version, Fraction]]:
+        corrections = [(one.now.version, one.now.amount - one.before.amount) for one in self.corrections]
+        return [(line.version, line.amount) for line in lines] + corrections + self.extras
+
+    def total(self, amounts: list[tuple[Version, Fraction]]) -> Fraction:
+        return sum((amount for _, amount in amounts), ZERO) + sum(tax for *_, tax in rules.taxes_of(amounts, self.decimals))
+
+    def revised_total(self) -> str | None:
+        """The total as of the file's height, if that is lower."""
+        if self.ledger.height <= self.height:
+            return None
+        containers = [one for view in self.read(self.issue, self.ledger.height) for one in view.containers
+                      if one.recordings[0].read[0].block <= self.issue.closing()]
+        amounts = self.amounts(rules.lines_of(self.issue, containers))
+        positive = [one for one in self.corrections if one.now.amount > one.before.amount]
+        later = {(one.statement, one.line): one.now.amount for one in (self.corrections_at(self.ledger.height) if positive else [])}
+        for one in positive:
+            now = max(later.get((one.statement, one.line), one.before.amount), one.before.amount)
+            amounts.append((one.now.version, min(now - one.now.amount, ZERO)))
+        return fixed(self.total(amounts), self.decimals) if self.total(amounts) < self.total(self.amounts(self.lines)) else None
+
+    def late(self, lives: list[Life]) -> list[Json]:
+        """The period's late time, and what has become late in the periods that are computed again."""
+        late = [one for version, part in self.parts for one in late_time(lives, version, part)]
+        for earlier in rules.corrected(self.issue, self.has_other_exclusions(self.height)):
+            now, before = ([Life(one, one.recordings) for view in self.read(earlier, height, earlier.closing()) for one in view.containers]
+                           for height in (self.height, self.issue.earlier[-1].json["height"]))
+            for version, part in earlier.parts(earlier.period):
+                late += [one for one in late_time(now, version, part) if one not in late_time(before, version, part)]
+        return late
+
+    def has_other_exclusions(self, height: int) -> bool:
+        return any(self.exchange.exclusions(one.json["height"]) != self.exchange.exclusions(height) for one in self.issue.earlier[-1:])
+
+    def contradictions(self, lives: list[Life]) -> Iterator[Json]:
+        for actor in dict.fromkeys(actor for version, _ in self.parts for actor in version.json.get("witnesses", [])):
+            witness = View(self.ledger, self.exchange, self.issue, actor, self.height)
+            for life in lives:
+                billed = [span for version, part in self.parts if actor in version.json.get("witnesses", [])
+                          for span in both([part], life.container.billed(version))]
+                if length := sum(until - since for since, until in both(contradicted(life, witness), billed)):
+                    yield {"witness": actor, "container": life.container.id, "name": life.container.name,
+                           "seconds": exact(Fraction(length, SECOND))}
+
+    def reporting(self) -> list[Json]:
+        collectors = sorted((one for view in self.views for one in view.collectors.values()), key=lambda one: one.name)
+        newest = max((one.last for one in collectors), default=-EVER)
+        return [{"collector": one.name, "until": rfc3339(one.last) if one.has_heartbeat else None,
+                 "is_awaited": one.has_heartbeat and newest - DAY <= one.last < self.issue.period[1]} for one in collectors]
+
+    def events(self, billed: set[Container]) -> Json:
+        counts = {"counted": 0, "routine": 0, "not_billed": 0}
+        for container in self.containers:
+            for recording in container.recordings:
+                positions = [event.entry.position for event in recording.read]
+                probes = sum(event.is_probe for event in recording.read)
+                counts["routine"] += probes + (max(positions) - min(positions) + 1 - len(positions) if recording.holes else 0)
+                counts["counted" if container in billed else "not_billed"] += len(positions) - probes
+        return counts
+
+    def json(self) -> Json:
+        issue, last, decimals, amounts = self.issue, self.last, self.decimals, self.amounts(self.lines)
+        net = sum((amount for _, amount in amounts), ZERO)
+        billed = {piece.life.container for line in self.lines for piece in line.usage.pieces if any(piece.adds)}
+        lives, events = [Life(container, container.recordings) for container in self.containers], self.events(billed)
+        uncertain = sum((excess(line) for line in self.lines), ZERO)
+        uncertain += sum(max(excess(one.now) - excess(one.before), ZERO) for one in self.corrections)
+        excluded = [{"recorded_by": by, "first": first, "last": last} for by, first, last in self.exchange.exclusions(self.height)]
+        return {
+            "network": self.ledger.anchor.network.hex(), "issuer": self.exchange.issuer, "customer": self.exchange.customer,
+            "tariff": last.json["name"], "tariff_version": issue.versions[-1].number, "number": issue.json["number"],
+            **optional(invoice=invoice_of(issue, last)), "since": rfc3339(issue.period[0]), "until": rfc3339(issue.period[1]),
+            **optional(time_zone="time_zone" in last.json and [last.json["time_zone"], last.json.get("time_zone_rule")]),
+            "height": self.height, "rules": 2, "currency": last.json["currency"],
+            "lines": [line_json(number, line) for number, line in enumerate(self.lines, 1)],
+            "services": services_of(self.lines, decimals),
+            "corrections": [correction_json(one) for one in self.corrections],
+            "rounding": exact(sum((line.amount - line.exact[line.version.bills] for line in self.lines), ZERO)),
+            "extras": issue.json.get("extras", []), "net": fixed(net, decimals),
+            "taxes": [{"name": name, "percent": exact(percent), **optional(of=base != net and fixed(base, decimals)),
+                       "amount": fixed(tax, decimals)} for name, percent, base, tax in rules.taxes_of(amounts, decimals)],
+            "total": fixed(self.total(amounts), decimals), "uncertain": fixed(uncertain, decimals), "late": self.late(lives),
+            "contradictions": list(self.contradictions([life for life in lives if life.container in billed])),
+            "containers_read": sum(len(container.recordings) for container in self.containers), "events_read": sum(events.values()),
+            "events": events,
+            **optional(excluded=excluded),
+            "reporting": self.reporting(),
+        }
+
+
+def differences(claimed: Any, computed: Any, path: str) -> Iterator[str]:
+    if isinstance(claimed, dict) and isinstance(computed, dict) and list(claimed) == list(computed):
+        for name in claimed:
+            yield from differences(claimed[name], computed[name], f"{path}.{name}")
+    elif isinstance(claimed, list) and isinstance(computed, list) and len(claimed) == len(computed):
+        for at, pair in enumerate(zip(claimed, computed, strict=True)):
+            yield from differences(*pair, f"{path}[{at}]")
+    elif compact(claimed) != compact(computed):
+        yield f"{path} is {json.dumps(claimed)}, but the proofs give {json.dumps(computed)}"
+
+
+# --- The page (billing.md, "Files") -------------------------------------------------------------------------
+def escaped(text: object) -> str:
+    visible = re.sub("[\0-\x1f\x7f-\x9f\u200e\u200f\u202a-\u202e\u2066-\u2069]", "\ufffd", str(text))
+    return visible.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+
+
+def page_of(statement: Json, **facts: Any) -> str:
+    calendar = Calendar(statement.get("time_zone", [None, None])[1])
+    environment = jinja2.Environment(trim_blocks=True, lstrip_blocks=True, keep_trailing_newline=True)
+    environment.filters.update(
+        text=escaped, number=Fraction, fixed=fixed,
+        local=lambda time: f"{calendar.local(nanoseconds(time)):%Y-%m-%d %H:%M:%S}",
+        later=lambda day, days: (date.fromisoformat(day) + timedelta(days)).isoformat(),
+        short=lambda text, decimals: exact(rounded(Fraction(text), decimals, "half-even")))
+    template = environment.from_string((formats.SPEC / "bill.html.jinja").read_text(encoding="utf-8"))
+    return template.render(s=statement, **facts)
+
+
+def file_lines(file: Json) -> Iterator[str]:
+    data, start = compact(file).replace("<", "\\u003c").replace("&", "\\u0026").encode(), 0
+    while start < len(data):
+        end = min(start + LINE_BYTES, len(data))
+        while start < end < len(data) and (data[end] & 0xC0 == 0x80 or data[end - 1] == ord(" ")):
+            end -= 1
+        require(end > start, "the file has more spaces in a row than fit in a line")
+        yield data[start:end].decode()
+        start = end
+
+
+# --- Verifying ----------------------------------------------------------------------------------------------
+def check_agreements(receipts: list[str], ledger: Ledger, exchange: Exchange, issue: Issue) -> None:
+    proven = [formats.verify("receipt", base64.b64decode(receipt, validate=True), ledger.anchor) for receipt in receipts]
+    found = [(one["transaction"], one["code"], one["call"]) for one in proven]
+    agreed = [(entry.transaction.hex(), 0, ["billing", "say", entry.value.hex()]) for entry in exchange.agreements]
+    require(found in (agreed, agreed[:len(issue.versions)]), "the receipts are not those of the agreements")
+
+
+def find_issue(exchange: Exchange, statement: Json) -> Issue:
+    """The statement on the ledger, or else a draft of the next one."""
+    require(exchange.agreed, "the customer has not agreed to the tariff")
+    for issue in exchange.issues:
+        if issue.json["number"] == statement["number"]:
+            return issue
+    fields = {"number": len(exchange.issues) + 1, "height": statement["height"], "extras": statement["extras"], "rules": 2}
+    return exchange.next_issue(fields, nanoseconds(statement["until"]), None)
+
+
+def verify(genesis: Json, bill: bytes) -> None:
+    text = bill.decode("utf-8-sig").replace("\r\n", "\n").rstrip("\n")
+    require(OPENING in text and text.endswith(CLOSING), "it is no bill")
+    file = parse(text.partition(OPENING)[2].removesuffix(CLOSING).replace("\n", ""))
+    require(list(file) == ["kind", "version", "statement", "agreements", "proofs"], "the file has other fields than a statement's")
+    require(compact([file["kind"], file["version"]]) == '["statement",2]', "it is no statement of version 2")
+    claimed, ledger = file["statement"], Ledger(genesis, base64.b64decode(file["proofs"], validate=True))
+    exchange = Exchange(ledger, claimed["issuer"], claimed["tariff"])
+    issue = find_issue(exchange, claimed)
+    require(issue.json["rules"] == 2, "the statement has other rules than 2")
+    check_agreements(file["agreements"], ledger, exchange, issue)
+
+    computation = Computation(ledger, exchange, issue)
+    statement = computation.json()
+    for difference in differences(claimed, statement, "statement"):
+        raise Refused(difference)
+    digest = formats.digest("value", compact(statement).encode()).hex()
+    if issue.block is not None:
+        signed = {"digest": digest, "total": statement["total"],
+                  "lines": sum(len(statement[rows]) for rows in ("lines", "corrections", "extras", "taxes")),
+                  "corrects": sorted({one.statement for one in computation.corrections})}
+        for difference in differences({name: issue.json.get(name, []) for name in signed}, signed, "the signed statement"):
+            raise Refused(difference)
+
+    correcting = [one.json["number"] for one in exchange.standing if statement["number"] in one.json.get("corrects", [])]
+    page = page_of(statement, digest=digest, issued=issue.block and rfc3339(issue.block), is_cancelled=issue.is_cancelled,
+                   is_disputed=bool(issue.disputed), corrected_by=max(correcting, default=None),
+                   revised_total=computation.revised_total())
+    written = page + OPENING + "\n".join(file_lines(file)) + CLOSING
+    for number, (found, expected) in enumerate(zip_longest(text.split("\n"), written.split("\n")), 1):
+        require(found == expected, f"line {number} of the page is {found!r}, but should be {expected!r}")
+
+
+def main(arguments: list[str]) -> int:
+    if len(arguments) < 2:
+        print("usage: bill.py GENESIS BILL...", file=sys.stderr)
+        return 2
+    status = 0
+    for path in arguments[1:]:
+        try:
+            verify(parse(Path(arguments[0]).read_bytes()), Path(path).read_bytes())
+            continue
+        except (Refused, OSError) as error:
+            reason = str(error)
+        except formats.Failure as failure:
+            reason = f"a proof does not hold: {failure}"
+        except (AssertionError, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError, struct.error,
+                zlib.error) as error:
+            reason = f"it is malformed: {type(error).__name__}: {error}"
+        print(f"{path}: {reason}", file=sys.stderr)
+        status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

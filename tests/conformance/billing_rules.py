@@ -1,0 +1,400 @@
+"""Billing rules 2, from docs/spec/runs.md and billing.md alone: runs, limits, quantities, prices, rounding and corrections."""
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from fractions import Fraction
+from itertools import combinations, pairwise
+from typing import NamedTuple
+
+import bill_proofs as proofs
+from bill_proofs import EVER, SECOND, Doubt, Span, both, covers, merged, minus, times
+
+LOWEST, HIGHEST = ENDS = 0, 1
+ZERO = Fraction(0)
+SIGNS = ("start", "pause", "unpause", "running", "clock")
+
+
+@dataclass(eq=False)
+class Run:
+    start: int
+    has_exact_start: bool
+    end: int = EVER
+    has_exact_end: bool = False
+    is_open: bool = False
+    is_cut: bool = False  # it is or has a continuation
+    first_start: int | None = None  # of a continuation
+    recorded: int = 0  # the block time of its first record
+    paused: list[Span] = field(default_factory=list)
+
+
+def is_close(one: int, other: int, are_exact: bool) -> bool:
+    return abs(one - other) <= (0 if are_exact else SECOND)
+
+
+class Era:
+    """The runs and the doubt of a recording between two steps of its clock."""
+
+    def __init__(self, recording: proofs.Recording) -> None:
+        self.recording, self.collector, self.removal = recording, recording.collector, EVER
+        self.events: list[proofs.Event] = []
+        self.runs: list[Run] = []
+        self.gaps: list[tuple[Doubt, proofs.Event]] = []
+        self.doubt: dict[str, list[Doubt]] = defaultdict(list)  # about "runs", "pauses" and "limits"
+        self.marks: list[tuple[int, bool, bool]] = []  # time, whether an event says so, whether it is paused from then on
+        self.lost_ends: list[Doubt] = []
+        self.found: list[int] = []  # when it was known to run, for F
+        self.run_label: str | None = None
+        self.restated_run: Run | None = None
+
+    def begin(self, moment: int, is_exact: bool) -> Run:
+        guessed, self.restated_run = self.restated_run, None
+        for run in reversed(self.runs):
+            if run.first_start is not None and is_close(run.first_start, moment, False):
+                return run
+            is_same = is_close(run.start, moment, run.has_exact_start and is_exact) and run.end > moment
+            if is_same or run is guessed and moment < run.start:
+                if not run.has_exact_start:
+                    run.start, run.has_exact_start = moment, is_exact
+                return run
+        self.runs.append(Run(moment, is_exact))
+        return self.runs[-1]
+
+    def read(self, event: proofs.Event, following: str) -> None:
+        count, is_restatement = len(self.runs), event.action == "running" and event.has("restated")
+        if event.action == "start":
+            if not (self.recording.created and event.started is None and self.run_label and self.run_label == event.own("run")):
+                self.begin(event.started or event.time, event.started is not None)
+            self.run_label = event.own("run")
+            if event.is_inferred and len(self.runs) == count:
+                self.marks.append((event.received, False, False))
+                self.removal = EVER
+        elif is_restatement and not self.runs:
+            run = self.begin(event.started or event.time, event.started is not None)
+            self.restated_run = None if run.has_exact_start else run
+            self.marks.append((run.start, True, event.has("paused")))
+        elif event.action in ("die", "inspect"):
+            self.finish(event)
+        elif event.action in ("pause", "unpause"):
+            self.marks.append((event.time, True, event.action == "pause"))
+        elif event.action == "destroy":
+            self.removal = event.time
+        elif event.is_gap:
+            gap = Doubt(event.moment("from"), event.moment("to"), "a clock was set" if event.step else f"gap: {event.kind}")
+            if about := {"pause": "pauses", "unpause": "pauses", "update": "limits"}.get(following):
+                self.doubt[about].append(gap)
+            else:
+                self.gaps.append((gap, event))
+            if event.attributes.get("action") == "die":
+                self.lost_ends.append(Doubt(event.time - SECOND, event.time, gap.reason))
+            elif event.attributes.get("action") == "start":
+                self.lost_ends = self.lost_ends[:-1]
+        if event.action == "start" and event.is_inferred or is_restatement:
+            self.found.append(event.received)
+        self.events.append(event)
+
+    def finish(self, event: proofs.Event) -> None:
+        moment, is_exact, self.run_label = event.finished or event.time, event.finished is not None, None
+        candidates = [run for run in (self.runs[-1:] if self.recording.created else self.runs) if run.end == EVER]
+        if event.started is not None:
+            run = self.begin(event.started, True)
+        elif candidates:
+            run, is_exact = max(reversed(candidates), key=lambda run: run.start), is_exact and not self.events[-1].is_gap
+        else:
+            last = max((run for run in reversed(self.runs) if run.start <= moment), key=lambda run: run.start, default=None)
+            if last and is_close(last.end, moment, last.has_exact_end and is_exact):
+                return
+            first = [*self.events, event][0]
+            gaps = [] if first.action == "create" else times(self.collector.gaps)
+            around = [since for since, until in gaps if since <= first.time <= until]
+            self.gaps.append((Doubt(last.end if last else min([first.time, *around]), moment, "not told"), event))
+            self.runs.append(run := Run(moment, is_exact))
+        if not run.has_exact_end:
+            run.end, run.has_exact_end = moment, is_exact
+
+    def alive(self, before: int) -> int:
+        """The last sign of life before a moment."""
+        alive = max((time for time in self.signs if time < before), default=-EVER)
+        holes = [] if self.recording.is_restated else self.recording.holes + self.collector.holes
+        proofs.require(not both(holes, [(alive, before)]), f"the file lacks routine events about {self.recording.id}")
+        return alive
+
+    def end_of(self, run: Run, bound: int) -> tuple[int, int, str]:
+        """For a run without an end: where it ends, up to when there is doubt, and why."""
+        for lost in self.lost_ends:
+            if run.start <= lost.until <= bound:
+                return max(run.start, lost.since), lost.until, lost.reason
+        if bound < EVER:
+            losses, alive = [loss for loss, _ in self.collector.losses if loss.until <= bound], max(self.alive(bound), run.start)
+            if self.recording.is_restated:
+                found = max([run.start, *(time for time in self.found if time < bound)])
+                alive = max(found, self.alive(next((loss.until for loss in losses if loss.until > found), bound)))
+            if alive < self.collector.range_start:
+                return alive, alive, ""
+            loss = next((loss for loss in losses if loss.until > alive), Doubt(alive, bound, "not told"))
+            return min(max(loss.since, alive), bound), loss.until, loss.reason
+        last = (self.living or self.events)[-1]
+        seen = max(last.time, run.start)
+        if all(event.received < self.collector.range_start for event in self.living or self.events):
+            return seen, seen, ""
+        reach = max(run.start, self.collector.last, min(max(self.signs, default=-EVER), self.events[-1].block))
+        for loss, place in self.collector.losses:
+            if place > last.place:
+                return min(max(loss.since, seen), reach), loss.until, loss.reason
+        run.is_open, unconfirmed = True, self.collector.unconfirmed
+        since = unconfirmed.get(self.recording.id, unconfirmed.get("*", EVER))
+        self.doubt["runs"].append(Doubt(max(since, seen), reach, "a collector cannot confirm a run"))
+        return reach, reach, ""
+
+    def settle(self, inventories: list[tuple[int, bool]]) -> None:
+        """Gives each run its end, its doubt and its pauses."""
+        restated = min((event.place for event in self.recording.events if event.has("restated")), default=(EVER, 0))
+        self.living = [event for event in self.events if event.action in SIGNS or event.is_probe and event.place < restated]
+        self.signs = [event.action == "start" and event.started or event.time for event in self.living]
+        self.signs += [time for event in self.events if (time := event.number("event2ledger.alive_nano"))]
+        self.signs += [time for time, _ in inventories]
+        self.marks += [(time, True, True) for time, is_paused in inventories if is_paused
+                       and not any(is_told and abs(at - time) <= 10 * SECOND for at, is_told, _ in self.marks)]
+        self.marks.sort(key=lambda mark: mark[:2])
+        self.runs.sort(key=lambda run: run.start)
+        doubt, previous_end = self.doubt["runs"], -EVER
+        for run, next_start in zip(self.runs, [*(run.start for run in self.runs[1:]), EVER], strict=False):
+            bound = self.removal if next_start == EVER and self.removal >= run.start else next_start
+            if not run.has_exact_start:
+                doubt.append(Doubt(max(run.start - SECOND, previous_end), run.start, "not inspected"))
+            if run.end == EVER:
+                run.end, until, reason = self.end_of(run, bound)
+                doubt.append(Doubt(run.end, until, reason))
+            elif not run.has_exact_end and run.end > bound + SECOND:
+                run.end = bound
+            elif not run.has_exact_end:
+                doubt.append(Doubt(max(run.end - SECOND, run.start), run.end, "not inspected"))
+            marks = [mark for mark in self.marks if run.start <= mark[0] < run.end] + [(run.end, True, False)]
+            run.paused = merged((since, until) for (since, _, is_paused), (until, _, _) in pairwise(marks) if is_paused)
+            previous_end = run.end
+        exact = [(run.start, run.end) for run in self.runs if run.has_exact_start and run.has_exact_end]
+        earlier: list[Span] = []
+        for gap, event in sorted(self.gaps, key=lambda pair: pair[0][:2]):
+            certain = [] if event.step else list(exact)
+            if not event.step and not event.has("any_run"):
+                inexact = [run.start for run in self.runs if run.start <= gap.since and (run.start, run.end) not in exact]
+                certain += earlier + [(start, self.alive(gap.until)) for start in inexact[-1:]]
+                earlier.append((gap.since, gap.until))
+            doubt += [Doubt(*span, gap.reason) for span in minus([(gap.since, gap.until)], certain)]
+        unseen = [Doubt(-EVER, self.collector.first, "before the collector"), *self.collector.gaps]
+        self.doubt["pauses"] += [gap for gap in unseen if both(times([gap]), [(run.start, run.end) for run in self.runs])]
+
+
+def eras_of(recording: proofs.Recording) -> list[Era]:
+    eras, steps = [Era(recording)], []
+    for event, following in zip(recording.events, [*(event.action for event in recording.events[1:]), ""], strict=False):
+        if event.action == "clock" and event.step:
+            old, new = eras[-1], Era(recording)
+            eras.append(new)
+            steps.append((event.time - event.step, event.time))
+            if old.runs and (run := old.runs[-1]).end == EVER:
+                run.end, run.has_exact_end, run.is_cut = event.time - event.step, True, True
+                new.runs.append(Run(event.time, True, is_cut=True, first_start=run.first_start or run.start))
+                new.marks += [(event.time, True, is_paused) for time, _, is_paused in old.marks[-1:] if time >= run.start]
+        eras[-1].read(event, following)
+    for at, era in enumerate(eras):
+        after, until = max(map(max, steps[:at]), default=-EVER), min(map(min, steps[at:]), default=EVER)
+        era.settle([listed for listed in recording.inventories() if after < listed[0] <= until])
+    return eras
+
+
+class Life:
+    """A container's runs, limits and doubt, from all its recordings."""
+
+    def __init__(self, container: proofs.Container, recordings: list[proofs.Recording]) -> None:
+        self.container, first, eras = container, recordings[0], eras_of(recordings[0])
+        self.runs, self.removal = [run for era in eras for run in era.runs], eras[-1].removal
+        self.doubt = {about: [one for era in eras for one in era.doubt[about]] for about in ("runs", "pauses", "limits")}
+        busy = [[(run.start, run.end) for run in era.runs] + times(era.doubt["runs"]) for era in eras]
+        self.repeated = [span for one, other in combinations(busy, 2) for span in both(one, other)]
+        self.readings, read_late = proofs.readings_of(first)
+        self.doubt["limits"] += read_late
+        for recording in recordings[1:17]:
+            if self.removal == EVER:
+                self.take_over(Life(container, [recording]), max([first.collector.last, *(run.end for run in self.runs)]))
+        self.doubt["runs"] += [Doubt(run.start, run.end, "not told") for one in recordings[17:] for run in Life(container, [one]).runs]
+        self.runs.sort(key=lambda run: run.start)
+        for run, next_start in zip(self.runs, [*(run.start for run in self.runs[1:]), EVER], strict=False):
+            run.recorded = container.first_record(run.start, run.end, next_start)
+
+    def take_over(self, later: "Life", handover: int) -> None:
+        readings = [one for one in later.readings if one.since > handover or not self.readings]
+        if self.readings and later.readings and (first := later.readings[0]).resources != self.readings[-1].resources:
+            since = max(handover, first.event.received)
+            self.doubt["limits"].append(Doubt(handover, since, "limits read late"))
+            readings = sorted([proofs.Reading(since, first.resources, first.event, False), *readings], key=lambda one: one.since)
+        self.readings += readings
+        certain = minus([(run.start, run.end) for run in later.runs], times(later.doubt["runs"]))
+        for doubt in [one for one in self.doubt["runs"] if one.reason == "a collector cannot confirm a run"]:
+            self.doubt["runs"].remove(doubt)
+            self.doubt["runs"] += [Doubt(*span, doubt.reason) for span in minus(times([doubt]), certain)]
+            self.doubt["pauses"] += [Doubt(*span, doubt.reason) for span in both(times([doubt]), certain)]
+        for run in (run for run in later.runs if run.end > handover):
+            same = [old for old in self.runs if old.is_open and (
+                is_close(old.start, run.start, False) or old.first_start is not None and run.start <= old.start < run.end
+                or "/" in self.container.id and old.start <= run.start < old.end)]
+            if run.start >= handover:
+                self.runs.append(run)
+            elif same:
+                same[0].end, same[0].is_open = run.end, run.is_open
+                same[0].paused += both(run.paused, [(handover, EVER)])
+        for about, doubts in later.doubt.items():
+            self.doubt[about] += [Doubt(max(since, handover), until, reason) for since, until, reason in doubts]
+        self.removal = later.removal
+
+    def resources(self, moment: int) -> proofs.Json | None:
+        return next((one.resources for one in reversed(self.readings) if one.since <= moment), None)
+
+    def limits(self, rate: proofs.Rate, moment: int) -> list[int]:
+        """Each value that a line's limit may have had at a moment."""
+        size, values = self.container.collector.size(rate.meter, moment), []
+        for at in [moment, *(doubt.until for doubt in self.doubt["limits"] if doubt.since <= moment < doubt.until)]:
+            if (resources := self.resources(at)) is None:
+                values += [0, size]
+            else:
+                limit = next(one for one in (proofs.limit_in(resources, rate.counts), rate.default_limit, size) if one is not None)
+                values.append(min(limit, size or EVER))
+        return values
+
+
+class Piece(NamedTuple):
+    """A time in which a container adds the same to a line's lowest and highest quantity in each nanosecond."""
+    life: Life
+    run: Run | None
+    since: int
+    until: int
+    adds: tuple[Fraction, Fraction]
+
+
+def pieces_of(life: Life, version: proofs.Version, rate: proofs.Rate, selected: list[Span], beginning: int) -> Iterator[Piece]:
+    runs, one = [run for run in life.runs if run.is_open or run.end > beginning or run.start >= beginning], Fraction(1)
+    if rate.meter in ("start", "container"):
+        for run in [run for run in life.runs if run.first_start is None][:1 if rate.meter == "container" else None]:
+            if covers(selected, run.start) and run.start >= run.recorded - version.late:
+                yield Piece(life, run, run.start, run.start + 1, (one, one))
+        return
+    doubt, unsure = times(life.doubt["runs"]), times(life.doubt["pauses"])
+    shares: list[tuple[Run | None, list[Span], Fraction | int, Fraction | int]] = [(None, life.repeated, 0, 1)]
+    latest_end, outside = -EVER, doubt
+    for run in runs:
+        least = run.start + (0 if run.is_open or run.is_cut else rate.minimum)
+        time = [(max(run.start, latest_end, run.recorded - version.late), max(run.end, least))]
+        doubtful = both(time, minus(doubt, [(run.start, least)]))
+        uncertain = minus(both(time, both(unsure, [(run.start, run.end)])), doubtful)
+        certain = minus(time, doubtful + uncertain)
+        shares += [(run, doubtful, 0, max(rate.paused, one)), (run, uncertain, min(rate.paused, one), max(rate.paused, one)),
+                   (run, both(certain, run.paused), rate.paused, rate.paused), (run, minus(certain, run.paused), 1, 1)]
+        latest_end, outside = max(latest_end, run.end), minus(outside, [(run.start, max(run.end, least))])
+    shares.append((None, [(max(since, life.container.deciding_block(since) - version.late), until) for since, until in outside], 0, 1))
+    cuts = {one.since for one in life.readings} | life.container.collector.resizes()
+    cuts |= {edge for doubt in life.doubt["limits"] for edge in (doubt.since, doubt.until)}
+    for owner, spans, low, high in shares:
+        for first, last in both(spans, selected):
+            for since, until in pairwise([first, *sorted(cut for cut in cuts if first < cut < last), last]):
+                limits = [1] if rate.meter == "time" else life.limits(rate, since)
+                yield Piece(life, owner, since, until, (one * low * min(limits), one * high * max(limits)))
+
+
+class Usage:
+    """What a line counts within a time, in its meter times nanoseconds."""
+
+    def __init__(self, lives: list[Life], version: proofs.Version, rate: proofs.Rate, span: Span, beginning: int) -> None:
+        self.pieces: list[Piece] = []
+        others: list[Piece] = []
+        sharing = [other for other in version.rates if other.counts == rate.counts] if rate.meter in ("cpu", "memory") else []
+        for life in lives if rate.meter != "month" else []:
+            left = [span]
+            for at, line in enumerate([rate, *sharing]):
+                selected = both(left, life.container.billed(version, line))
+                (others if at else self.pieces).extend(pieces_of(life, version, line, selected, beginning) if selected else [])
+                left = minus(left, selected)
+        self.above = [ZERO, ZERO]
+        self.bears: list[dict[Life, Fraction]] = [defaultdict(Fraction), defaultdict(Fraction)]  # shares of `above`
+        for host in {piece.life.container.collector.same_host[0] for piece in self.pieces} if sharing else []:
+            own, rest = ([one for one in pieces if one.life.container.collector in host.same_host] for pieces in (self.pieces, others))
+            cuts = host.resizes() | {edge for one in own + rest for edge in (one.since, one.until)}
+            for since, until in pairwise(sorted(cuts) if len({one.life for one in own + rest}) > 1 else []):
+                now, size = [one for one in own if one.since <= since < one.until], host.size(rate.meter, since)
+                for end in ENDS:
+                    mine = sum(one.adds[end] for one in now)
+                    everything = mine + sum(one.adds[end] for one in rest if one.since <= since < one.until)
+                    if 0 < size < everything:
+                        self.above[end] += (mine - mine * size // everything) * (until - since)
+                        for one in now:
+                            self.bears[end][one.life] += one.adds[end] * (1 - Fraction(size) / everything) * (until - since)
+        self.total = [sum(one.adds[end] * (one.until - one.since) for one in self.pieces) - self.above[end] for end in ENDS]
+        for since, until in version.calendar.months(span) if rate.meter == "month" else []:
+            self.total = [total + Fraction(min(until, span[1]) - max(since, span[0]), until - since) for total in self.total]
+
+
+def rounded(amount: Fraction, decimals: int, how: str = "half-up") -> Fraction:
+    scaled = abs(amount) * 10**decimals
+    whole = {"down": int(scaled), "half-up": int(scaled + Fraction(1, 2)), "half-even": round(scaled)}[how]
+    return Fraction(whole if amount >= 0 else -whole, 10**decimals)
+
+
+class Line:
+    """A line of a statement. Its lists have the value for the lowest and for the highest quantity."""
+
+    def __init__(self, issue: proofs.Issue, lives: list[Life], version: proofs.Version, rate: proofs.Rate, span: Span,
+                 earlier: list["Line"]) -> None:
+        self.version, self.rate, self.span, beginning = version, rate, span, issue.versions[0].since
+        self.usage = Usage(lives, version, rate, span, beginning)
+        self.tiers = [[ZERO] * len(rate.prices) for _ in ENDS]  # the quantity at each price
+        for month in version.calendar.months(span) if rate.prices[1:] else [span]:
+            during = Usage(lives, version, rate, both([month], [span])[0], beginning) if rate.prices[1:] else self.usage
+            used = [(old, Usage(lives, old, line, part, beginning)) for old, part in issue.parts((month[0], span[0]))
+                    if (line := version.continued(old).get(rate))]
+            for end in ENDS:
+                before = sum(usage.total[end if old.bills == version.bills else old.bills] for old, usage in used)
+                first, last = Fraction(before, rate.unit), Fraction(before + during.total[end], rate.unit)
+                for at, (above, below) in enumerate(pairwise([*(above for above, _ in rate.prices), last])):
+                    self.tiers[end][at] += max(min(last, below) - max(first, above), ZERO)
+        self.exact = [sum((units * rate.prices[at][1] for at, units in enumerate(tiers)), ZERO) for tiers in self.tiers]
+        self.terms = rate.per, rate.prices, version.decimals, version.rounding
+        carried = (line for line in earlier if version.continued(line.version).get(rate) is line.rate)
+        start = next((line.running for line in carried if line.terms == self.terms), ZERO)
+        self.running: Fraction = start + self.exact[version.bills]
+        self.amounts = [rounded(start + exact, *self.terms[2:]) - rounded(start, *self.terms[2:]) for exact in self.exact]
+        self.amount = self.amounts[version.bills]
+
+
+def lines_of(issue: proofs.Issue, containers: list[proofs.Container]) -> list[Line]:
+    lives = [Life(container, container.recordings) for container in containers]
+    by_version: list[list[Line]] = [[]]
+    for version, span in issue.parts(issue.period):
+        by_version.append([Line(issue, lives, version, rate, span, by_version[-1]) for rate in version.rates])
+    return [line for lines in by_version for line in lines]
+
+
+class Correction(NamedTuple):
+    statement: int
+    line: int
+    before: Line
+    now: Line
+
+
+def corrected(issue: proofs.Issue, has_other_exclusions: bool) -> list[proofs.Issue]:
+    return [one for one in issue.earlier if has_other_exclusions or one.closing() > (issue.earlier[-1].block or EVER)]
+
+
+def corrections_of(issue: proofs.Issue, height: int, has_other_exclusions: bool,
+                   lines_at: Callable[[proofs.Issue, int], list[Line]]) -> Iterator[Correction]:
+    """`lines_at` computes a statement as of a height, without the blocks after its closing."""
+    for earlier in corrected(issue, has_other_exclusions):
+        proofs.require(earlier.json["rules"] == 2, "it corrects a statement of other rules than 2")
+        pairs = enumerate(zip(lines_at(earlier, issue.earlier[-1].json["height"]), lines_at(earlier, height), strict=True), 1)
+        yield from (Correction(earlier.json["number"], number, old, new) for number, (old, new) in pairs if old.amount != new.amount)
+
+
+def taxes_of(amounts: list[tuple[proofs.Version, Fraction]], decimals: int) -> list[tuple[str, Fraction, Fraction, Fraction]]:
+    """Name, rate, base and amount of each tax."""
+    bases: dict[tuple[str, Fraction], Fraction] = defaultdict(Fraction)
+    for version, amount in amounts:
+        for tax in version.taxes:
+            bases[tax] += amount
+    return [(name, percent, base, rounded(base * percent / 100, decimals)) for (name, percent), base in bases.items()]
