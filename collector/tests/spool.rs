@@ -6,7 +6,7 @@ use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::limits::BATCH_MAX_BYTES;
 use e2l_ledger::{Canonical, Digest, Envelope, PackedEnvelope, Signer};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::fs::OpenOptions;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};

@@ -20,7 +20,7 @@ import contracts
 import governance
 from check_vectors import Failure, decode, digest, merkle, state_key
 from contracts import Caller, Log, Rejected, Space
-from eventdb import DAY, Events
+from eventdb import DAY, Events, EventsWithOwners
 
 VALID, BAD_PAYLOAD, BAD_SIGNATURE, DUPLICATE, NOT_ACTIVE, REJECTED, WITNESS = 0, 2, 4, 9, 17, 101, 109
 EXPIRED, REVOKED, ROLE, GAP, OTHER_NETWORK, OTHER_COMPONENT, OTHER_EXECUTABLE, OVER_QUOTA = 100, *range(110, 117)
@@ -363,7 +363,7 @@ class Audit:
         """What executes a contract; None where its component is not here, or nothing that runs it."""
         name, wanted = definition["name"], definition["digest"]
         if wanted == self.events:
-            return Events
+            return Events if definition["version"] == "1.0.0" else EventsWithOwners
         found = self.running.get((name, wanted))
         if found:
             return found

@@ -372,11 +372,15 @@ def times(doubts: Iterable[Doubt]) -> list[Span]:
     return merged((doubt.since, doubt.until) for doubt in doubts)
 
 
+ONLY_ID: Json = {"attributes": {}, "kind": 0, "observation": 0, "action": "", "time_nano": 0, "received": 0, "facts": None}
+
+
 class Event:
     """An event on the ledger. The attributes of the collector are named without `event2ledger.`."""
 
     def __init__(self, entry: Entry) -> None:
-        event = formats.decode(entry.value, "event")
+        self.is_only_id = entry.value[0] != 1  # in an owner's log
+        event = ONLY_ID | {"actor_id": entry.value.decode()} if self.is_only_id else formats.decode(entry.value, "event")
         self.entry, self.block, self.collector = entry, entry.block, f"{entry.sender[0]}/{entry.sender[2]}"
         self.id: str = event["actor_id"]
         self.attributes: dict[str, str] = event["attributes"]
@@ -653,6 +657,7 @@ class Container:
         restated = next((event for event in self.events if event.has("restated")), None)
         blocks = [event.block for event in self.events if start - SECOND <= event.time < next_start and (
             event.action == "start" or event.action == "running" and event is restated
+            or event.action == "clock" and event.time == start
             or event.action in ("die", "inspect") and event.time >= end - SECOND)]
         return min(blocks, default=self.deciding_block(start))
 
@@ -829,9 +834,11 @@ class View:
                 first, is_alone = next((event for event in told if event.is_container), None), len(recordings) == 1
                 was_running = any(event.action in ("start", "running") and max(event.time, event.block) < self.since for event in told)
                 is_started = first and first.action == "start" and not first.is_inferred and first.resources is not None
-                if first and first.action == "create" or is_alone and (was_running or is_started and not counts_containers):
+                is_enough = first and first.action == "create" or is_alone and (was_running or is_started and not counts_containers)
+                is_large = any(event.is_only_id for event in events)
+                if is_enough and not is_large:
                     self.add(self.collectors[name], events, is_history=False)
-                elif not is_alone or any(event.block >= self.since for event in told):
+                elif is_large or not is_alone or any(event.block >= self.since for event in told):
                     self.add(self.collectors[name], self.history(f"container/{name}/{container}"), is_history=True)
 
     def read_all_collectors(self) -> None:

@@ -4,6 +4,7 @@ import datetime
 import re
 import struct
 
+import owners
 from check_vectors import decode
 from contracts import Rejected
 
@@ -79,7 +80,7 @@ def day_text(days):
 
 
 class Events:
-    """The contract that event.md describes."""
+    """The contract that event.md describes, in version 1.0.0."""
 
     CONTAINER = re.compile("[0-9a-f]{64}|[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+")
     SERVICE = re.compile("[0-9a-z]{25}")
@@ -115,15 +116,37 @@ class Events:
         if space.append(f"day/{caller.actor}/{day}".encode(), argument) == 0:
             if space.append(f"days/{caller.actor}".encode(), day.encode()) == 0:
                 space.append(b"actors", caller.actor.encode())
-        for log in cls.indexes(space, event, subject, position):
+        is_first_today = cls.file(space, event, subject, history, position, argument)
+        for log in cls.indexes(space, event, subject, position, is_first_today):
             space.append(log, of.encode())
         begun = space.length(f"of/host/{by}".encode()), space.length(f"collector/{by}".encode())
         if position == 0 and (subject, begun) in (("container", (1, 0)), ("collector", (0, 1))):
             space.append(f"collectors/{caller.actor}".encode(), f"{caller.actor}/collector/{caller.name}".encode())
         return b""
 
+    @staticmethod
+    def file(space, event, subject, history, position, argument):
+        """Keeps the key `filed/`. Returns whether the event is the first of today's that describes its container."""
+        if event["kind"] != 0 or "image" not in event["attributes"] or event["action"].partition(":")[0] in PROBES:
+            return False
+        key, today = owners.key_of(space, event["actor_id"]), day_text(space.caller.time // DAY).encode()
+        is_filed = position > 0 and space.get(key) == today
+        if event["action"] == "destroy":
+            space.written[key] = None
+        elif not is_filed:
+            space.written[key] = today
+        return not is_filed
+
+    @staticmethod
+    def more_lists(attributes):
+        return []
+
+    @staticmethod
+    def before_filing(space, lists):
+        pass
+
     @classmethod
-    def indexes(cls, space, event, subject, position):
+    def indexes(cls, space, event, subject, position, is_first_today):
         """The logs to which the id is appended."""
         is_first = position == 0
         caller, of, attributes = space.caller, event["actor_id"], event["attributes"]
@@ -133,20 +156,13 @@ class Events:
         if is_first and subject == "container":
             yield f"of/host/{caller.actor}/{caller.name}".encode()
         known = [("name", "", attributes.get("name")), ("image", "", attributes.get("image")), *placement(attributes),
+                 *cls.more_lists(attributes),
                  *(("label", f"{key}=", value) for key, value in attributes.items() if is_agreed(space.label_keys, key))]
         found = [f"of/{what}/{caller.actor}/{begin}".encode() + value.encode()[:256] for what, begin, value in known if value is not None]
         names = found[:1] if "name" in attributes else []
         if event["kind"] == 0:
-            is_due = is_first or cls.is_described_anew(event)
-            if "image" in attributes and event["action"].partition(":")[0] not in PROBES:
-                key, today = f"filed/{caller.actor}/{caller.name}/{of}".encode(), day_text(caller.time // DAY).encode()
-                is_filed = not is_first and space.get(key) == today
-                is_due |= not is_filed
-                if event["action"] == "destroy":
-                    space.written[key] = None
-                elif not is_filed:
-                    space.written[key] = today
-            if is_due:
+            if is_first or is_first_today or cls.is_described_anew(event):
+                cls.before_filing(space, known)
                 yield from found
             elif event["action"] == "rename":
                 yield from names
@@ -190,3 +206,23 @@ class Events:
                  and cls.subject(event["actor_id"], caller) in cls.ABOUT[event["kind"]]
                  and (event["kind"] != 1 or len(event["action"].encode()) <= 256))
         return event if holds else None
+
+
+class EventsWithOwners(Events):
+    """The later versions, which keep owners' logs."""
+
+    more_lists = staticmethod(owners.doubtful_list)
+
+    @staticmethod
+    def before_filing(space, lists):
+        for what, _, name in lists:
+            if what == "project" and name is not None:
+                owners.open_project(space, name)
+
+    @staticmethod
+    def file(space, event, subject, history, position, argument):
+        if subject == "collector":
+            owners.copy_report(space, event, position)
+        if subject != "container" or position > 0 and is_routine(event, subject):
+            return False
+        return owners.file(space, event, argument, (history.encode(), position), day_text(space.caller.time // DAY).encode())

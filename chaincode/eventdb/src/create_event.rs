@@ -2,7 +2,7 @@
 
 use crate::event2ledger::ledger::types::RejectionKind;
 use crate::event2ledger::ledger::{logs, state};
-use crate::{CallContext, Rejection, index, reject, routine};
+use crate::{CallContext, Rejection, index, owners, reject, reports, routine};
 use e2l_event::logs::{ACTORS, MAX_HEARTBEAT, Recording, days, heartbeat_key, of_day};
 use e2l_event::report::Heartbeat;
 use e2l_event::{Day, Event, EventError, EventKind, EventRef, Subject};
@@ -11,7 +11,7 @@ use e2l_event::{Day, Event, EventError, EventKind, EventRef, Subject};
 const MAX_SERVICE_ACTION: usize = 256;
 
 /// Validates an event, and indexes it. Appends it to two logs: the history of its container, service or
-/// collector, and the actor's events of that day.
+/// collector, and the actor's events of that day. Bills read it from further logs: see [`owners`] and [`reports`].
 ///
 /// Log entries only refer to the event's bytes. The peer stores the bytes once, in the transaction, with the
 /// transaction's id and the sender's CommonName.
@@ -44,7 +44,13 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
     if begins_day && logs::append(&days(&context.actor), &day.text()) == 0 {
         logs::append(ACTORS, context.actor.as_bytes());
     }
-    index::note(context, &event, position);
+    let mut is_first_today = false;
+    match event.subject {
+        Subject::Container(_) => is_first_today = owners::note(context, &event, (&history, position), length),
+        Subject::Collector { .. } => reports::note(context, &event, argument, position),
+        Subject::Service(_) => {}
+    }
+    index::note(context, &event, position, is_first_today);
     Ok(Vec::new())
 }
 

@@ -3,19 +3,20 @@
 //! A container is appended again on each day on which an event carries its attributes. So a reader finds all
 //! containers of a recent period at the end of an index.
 
-use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
-use e2l_event::labels::{PLACEMENT, Placement, RELABEL_ACTION, is_agreed};
+use crate::{CallContext, owners};
+use e2l_event::attributes::{IMAGE_LABELS, lists_doubt};
+use e2l_event::labels::{COMPOSE_PROJECT, PLACEMENT, Placement, RELABEL_ACTION, is_agreed};
 use e2l_event::logs::{Index, Recording, collectors, recorded};
-use e2l_event::{Day, EventKind, EventRef, Observation, Subject, is_probe};
+use e2l_event::{EventKind, EventRef, Observation, Subject};
 
 /// Attribute with a container's or service's name.
 const NAME: &str = "name";
 /// Attribute with a container's image.
-const IMAGE: &str = "image";
+pub const IMAGE: &str = "image";
 /// Appends the id of the event's subject to the indexes that need it. `position` is the event's position in
-/// its history.
-pub fn note(context: &CallContext, event: &EventRef, position: u64) {
+/// its history. `is_first_today` says whether it is the first in today's blocks that describes its container.
+pub fn note(context: &CallContext, event: &EventRef, position: u64, is_first_today: bool) {
     let is_first = position == 0;
     let (from, length) = event.id_span();
     // An index entry does not copy the id: it refers to the id's bytes in the argument. The peer records the
@@ -40,37 +41,22 @@ pub fn note(context: &CallContext, event: &EventRef, position: u64) {
         logs::append(&collectors(actor), own.id().as_bytes());
     }
     let belongs_to = match event.kind {
-        EventKind::Container => of_container(context, event, position),
+        EventKind::Container => of_container(event, is_first || is_first_today),
         EventKind::Service => of_service(context, event),
         EventKind::Collector => Vec::new(),
     };
     for index in belongs_to {
+        if let Index::Project(project) = index {
+            owners::open(actor, project);
+        }
         file_under(index);
     }
 }
 
 /// Returns the indexes to which this event adds its container's id.
-fn of_container<'a>(context: &CallContext, event: &EventRef<'a>, position: u64) -> Vec<Index<'a>> {
-    // An event that carries the container's attributes always includes the image, with every container
-    // engine.
-    let describes = !is_probe(event.action) && event.attributes().any(|(name, _)| name == IMAGE);
-    let mut is_due = position == 0 || is_described_anew(event);
-    if describes {
-        // This key holds the day on which the container was last indexed. `destroy` deletes it.
-        let key = ["filed", &context.actor, &context.sender, event.actor_id]
-            .join("/")
-            .into_bytes();
-        let today = Day::of(context.block_time_nano).text();
-        let is_filed = position > 0 && state::get(&key).is_some_and(|day| day == today);
-        is_due |= !is_filed;
-        match event.action {
-            "destroy" => state::delete(&key),
-            _ if !is_filed => state::put(&key, &today),
-            _ => {}
-        }
-    }
+fn of_container<'a>(event: &EventRef<'a>, is_due: bool) -> Vec<Index<'a>> {
     match event.action {
-        _ if is_due => belongs_to(event),
+        _ if is_due || is_described_anew(event) => belongs_to(event),
         "rename" => of_name(event),
         _ => Vec::new(),
     }
@@ -114,8 +100,9 @@ fn of_name<'a>(event: &EventRef<'a>) -> Vec<Index<'a>> {
 /// Returns all indexes to which a container with the event's attributes belongs.
 fn belongs_to<'a>(event: &EventRef<'a>) -> Vec<Index<'a>> {
     let agreed = network::label_keys();
-    let matters =
-        |name| name == NAME || name == IMAGE || PLACEMENT.contains(&name) || is_agreed(&agreed, name);
+    let matters = |name| {
+        [NAME, IMAGE, IMAGE_LABELS].contains(&name) || PLACEMENT.contains(&name) || is_agreed(&agreed, name)
+    };
     let attributes = Vec::from_iter(event.attributes().filter(|(name, _)| matters(name)));
     let attribute =
         |wanted: &str| Some(attributes[attributes.binary_search_by_key(&wanted, |pair| pair.0).ok()?].1);
@@ -130,6 +117,9 @@ fn belongs_to<'a>(event: &EventRef<'a>) -> Vec<Index<'a>> {
         placement.service.map(Index::Service),
         other_name.map(Index::Service),
         placement.project.map(Index::Project),
+        attribute(COMPOSE_PROJECT)
+            .filter(|_| lists_doubt(attribute(IMAGE_LABELS), COMPOSE_PROJECT))
+            .map(Index::Doubtful),
     ];
     let labels = attributes.iter().filter(|(key, _)| is_agreed(&agreed, key));
     let labels = labels.map(|&(key, value)| Index::Label { key, value });

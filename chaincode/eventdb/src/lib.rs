@@ -10,6 +10,8 @@
 mod create_event;
 mod index;
 mod listing;
+mod owners;
+mod reports;
 mod routine;
 
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};

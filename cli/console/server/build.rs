@@ -16,9 +16,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         .canonicalize()?;
     let source = root.join("cli/console/verifier");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    // `OUT_DIR` is `target/PROFILE/build/PACKAGE/out`, and differs between builds, tests and Clippy. All
+    // `OUT_DIR` is `target/PROFILE/build/PACKAGE/HASH/out`, and differs between builds, tests and Clippy. All
     // three share `target/browser`, so that the verifier is compiled only once.
-    let directory = out.ancestors().nth(4).unwrap_or(&out).join("browser");
+    let directory = out.ancestors().nth(5).unwrap_or(&out).join("browser");
     let cargo_home = env::var("CARGO_HOME").or_else(|_| env::var("HOME").map(|home| home + "/.cargo"))?;
     // Keep this machine's paths out of the compiled module.
     let flags = [

@@ -358,6 +358,7 @@ impl Collector {
             unsynced: None,
             full: None,
             full_disk: None,
+            engine_report: None,
             disk_is_slow: true,
             cut: Vec::new(),
             clocks: Clocks::default(),

@@ -52,7 +52,7 @@ impl Pipeline {
                 return;
             }
             last_id.clone_from(&event.actor_id);
-            if Action::of(&event.action) != Action::Relabel {
+            if !matches!(Action::of(&event.action), Action::Relabel | Action::Running) {
                 tracing::warn!(
                     kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
                     "the container engine's state shows a missed event: it is inferred"
@@ -61,6 +61,7 @@ impl Pipeline {
             self.take(Sourced::once(event, now_nano));
         }
         self.spool.note_comparison(&inventory);
+        self.restate_engine(now_nano);
         self.unsettled += plan.again.len();
         if inventory.listed.is_some() {
             let unsettled = std::mem::take(&mut self.unsettled);
@@ -136,7 +137,11 @@ impl Pipeline {
         }
         if event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string() {
             reconcile::narrow_gap(self.spool.recorded(), &mut event, now_nano());
+            if Action::of(&event.action) == Action::Engine {
+                self.engine_report = Some(event.clone());
+            }
         }
+        reconcile::annotate(self.spool.recorded(), &mut event);
         oom::judge(&mut event);
         self.labels.apply(&mut event, self.options.limits.event_bytes);
         if Action::of(&event.action) == Action::Relabel

@@ -46,6 +46,7 @@ use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError};
 use crate::submit::{Progress, Proven};
 use capacity::{Full, FullDisk};
 use e2l_identity::CurrentIdentity;
+use e2l_ledger::event::Event;
 use e2l_ledger::proof::Anchor;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -128,6 +129,8 @@ pub struct Pipeline {
     /// Batches that are signed, but not synced to disk yet.
     pub(crate) cut: Vec<Prepared>,
     pub(crate) clocks: Clocks,
+    /// The last report on the container engine since the collector started.
+    pub(crate) engine_report: Option<Event>,
     pub(crate) pods: Pods,
     pub(crate) uninspected: Uninspected,
     /// How many containers changed during the current comparison with the container engine.

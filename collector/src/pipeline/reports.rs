@@ -145,6 +145,21 @@ impl Pipeline {
         }
     }
 
+    /// Records the report on the container engine again every day, so that a bill finds the host's size in its period.
+    pub(super) fn restate_engine(&mut self, now_nano: i64) {
+        let is_due = |last: &&Event| reconcile::is_restatement_due(last.received_nano, now_nano);
+        if let Some(last) = self
+            .engine_report
+            .as_ref()
+            .filter(is_due)
+            .filter(|_| self.has_room())
+        {
+            let report = own_event(&last.actor_id, &last.action, last.attributes.clone(), now_nano);
+            self.engine_report = Some(report.clone());
+            self.record_report(report);
+        }
+    }
+
     pub(super) fn has_room(&self) -> bool {
         self.full.is_none() && self.full_disk.is_none()
     }

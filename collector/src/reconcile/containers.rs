@@ -9,7 +9,7 @@ use super::runs::{SeenEnd, SeenRun, seen_runs};
 use super::{Context, Inspected, Phase, RunMark};
 use crate::events::gap;
 use e2l_ledger::attributes::{RESTART_COUNT, RUN};
-use e2l_ledger::event::{Event, Facts};
+use e2l_ledger::event::{Day, Event, Facts, Observation};
 use std::ops::Range;
 
 /// The reason of a gap in which a container may have had further runs.
@@ -303,6 +303,16 @@ impl Missed<'_> {
         event
             .attributes
             .extend(run.map(|(name, id)| (name.to_owned(), id)));
+        // Readers sort events by day, and take an end for exact unless a gap directly precedes it.
+        let is_parted = |gap: &&Event| {
+            gap.observation == Observation::Gap && Day::of(gap.time_nano) > Day::of(event.time_nano)
+        };
+        let repeated = self.events.last().filter(is_parted).map(|gap| Event {
+            time: event.time,
+            time_nano: event.time_nano,
+            ..gap.clone()
+        });
+        self.events.extend(repeated);
         self.events.push(event);
     }
 

@@ -70,9 +70,9 @@ pub struct Container {
     pub labels_from: u64,
     /// Whether it was recorded while its Kubernetes pod or its image could not be read.
     pub lacks_description: bool,
-    /// When the collector last received or inferred an event that recorded its labels, in nanoseconds since
+    /// When the collector last received or inferred its first event, a `start` or a restatement, in nanoseconds since
     /// the Unix epoch.
-    pub described_nano: i64,
+    pub stated_nano: i64,
     /// When it was last compared with the container engine's state, by the engine's clock. It is 0 if that
     /// has not happened since the collector started.
     #[borsh(skip)]
@@ -233,13 +233,24 @@ impl Known {
             // event, since the collector started.
             let is_followed =
                 is_reading && !container.is_unanswered && (container.compared_nano > 0 || container.read > 0);
-            let since = match self.unread(id) {
-                Some(gap) => gap.start,
-                None if is_followed => return None,
-                None => container.last_nano.max(self.watched_nano.unwrap_or_default()),
-            };
-            Some((since.max(container.compared_nano), id.as_str()))
+            let since = self
+                .last_alive(id)
+                .filter(|_| !is_followed || self.unread(id).is_some());
+            Some((since?, id.as_str()))
         })
+    }
+
+    /// Returns when a container that is recorded as running was last known to run, in nanoseconds since the Unix epoch.
+    pub(super) fn last_alive(&self, id: &str) -> Option<i64> {
+        let container = self
+            .containers
+            .get(id)
+            .filter(|container| container.phase.is_alive())?;
+        let since = match self.unread(id) {
+            Some(gap) => gap.start,
+            None => container.last_nano.max(self.watched_nano.unwrap_or_default()),
+        };
+        Some(since.max(container.compared_nano))
     }
 
     /// Updates the state after a snapshot was compared and all differences were recorded.
@@ -448,7 +459,6 @@ impl Known {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.labels_from = labels_from(event);
                     container.lacks_description &= is_image_unread(&event.attributes);
-                    container.described_nano = event.received_nano;
                 }
                 return;
             }
@@ -456,13 +466,16 @@ impl Known {
             _ => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.last_nano = event.time_nano;
+                    if action == Action::Running {
+                        container.stated_nano = event.received_nano;
+                    }
                 }
                 return;
             }
         }
         if let Some(container) = self.containers.get_mut(id) {
             if action == Action::Start {
-                container.described_nano = event.received_nano;
+                container.stated_nano = event.received_nano;
             }
             return container.note(event, inferred);
         }
@@ -470,7 +483,7 @@ impl Known {
         let mut container = Container::new(inferred && action == Action::Create, labels_from(event));
         container.lacks_description =
             event.attributes.contains_key(MISSING) || is_image_unread(&event.attributes);
-        container.described_nano = event.received_nano;
+        container.stated_nano = event.received_nano;
         container.unread = self.unread.clone().filter(|_| action != Action::Create);
         container.note(event, inferred);
         self.containers.insert(id.clone(), container);
@@ -583,7 +596,7 @@ impl Container {
             labels_from,
             lacks_description: false,
             is_unanswered: false,
-            described_nano: 0,
+            stated_nano: 0,
             phase: Phase::Created,
             started: None,
             finished: None,

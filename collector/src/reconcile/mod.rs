@@ -15,6 +15,7 @@ mod known;
 mod limits;
 mod narrowing;
 mod pods;
+mod restatements;
 mod runs;
 mod services;
 mod uninspected;
@@ -25,11 +26,12 @@ pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase
 pub use known::{Container, Known, Limits};
 pub use narrowing::narrow_gap;
 pub use pods::{PodLimits, Pods};
+pub use restatements::{annotate, is_restatement_due};
 pub use uninspected::Uninspected;
 
 use e2l_ledger::Action;
 use e2l_ledger::attributes::{IMAGE_LABELS, MISSING, is_image_unread};
-use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
+use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
 use std::ops::Range;
@@ -74,17 +76,14 @@ pub struct Plan {
 }
 
 /// Returns whether a container's labels must be recorded again. That is so if the list of recorded labels has
-/// changed, if its Kubernetes pod or its image has become known, or if it runs and its labels are a week old.
+/// changed, or if its Kubernetes pod or its image has become known.
 fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
     if seen.labels.contains_key(MISSING) {
         return false;
     }
     // Readers ignore labels that may be inherited from the image. So if the image's labels could not be read,
     // wait with the new list until they can.
-    let has_news = (entry.labels_from != context.labels_from || entry.lacks_description)
-        && !is_image_unread(&seen.labels);
-    let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
-    has_news || is_old && seen.phase.is_alive() && entry.phase.is_alive()
+    (entry.labels_from != context.labels_from || entry.lacks_description) && !is_image_unread(&seen.labels)
 }
 
 /// Compares the recorded state with a snapshot of the container engine's state, and returns what the record
@@ -100,7 +99,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             plan.again.push(id.clone());
             continue;
         }
-        let entry = known.container(id);
+        let (entry, planned) = (known.container(id), plan.events.len());
         if let Some(seen) = seen {
             plan.events
                 .extend(limits::changed(known, id, seen, context.now_nano));
@@ -124,6 +123,10 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
                 event.attributes.entry(IMAGE_LABELS.to_owned()).or_default();
             }
             plan.events.push(event);
+        }
+        if let Some((seen, entry)) = seen.as_ref().zip(entry).filter(|_| plan.events.len() == planned) {
+            plan.events
+                .extend(restatements::due(known, entry, seen, context.now_nano));
         }
     }
     plan.events = hidden_runs::with_gaps_before_removals(known, plan.events);

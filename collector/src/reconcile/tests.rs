@@ -4,7 +4,7 @@ use super::*;
 use crate::source::EngineEvent;
 use e2l_ledger::event::{EventKind, Facts, Observation, Resources};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 
 const SECOND: i64 = 1_000_000_000;
@@ -157,19 +157,19 @@ fn nothing_is_said_of_what_was_read() {
 }
 
 #[test]
-fn a_running_container_is_described_every_week_even_if_its_image_is_unread() {
+fn a_running_container_is_restated_every_day_even_if_its_image_is_unread() {
     let (mut known, mut model) = life(&["start"], 2);
     model
         .state
         .labels
         .insert(IMAGE_LABELS.to_owned(), "unread".to_owned());
     let later = Context {
-        now_nano: CONTEXT.now_nano + RELABEL_EVERY,
+        now_nano: CONTEXT.now_nano + e2l_usage::DAY,
         ..CONTEXT
     };
     assert_eq!(missed_by(&known, &model), []);
     let described = plan(&known, &model.inventory(), &later).events;
-    assert_eq!(told(&described), [(RELABEL_ACTION, later.now_nano / SECOND)]);
+    assert_eq!(told(&described), [(Action::RUNNING, later.now_nano / SECOND)]);
     known.note(&described[0]);
     assert_eq!(plan(&known, &model.inventory(), &later).events, []);
 }

@@ -7,6 +7,7 @@ mod shop;
 
 use crate::base::clock::now_nano;
 use crate::events::own_event;
+use crate::reconcile::is_restatement_due;
 use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced};
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Day, Event};
@@ -48,12 +49,19 @@ impl SampleSource {
             ..Heartbeat::default()
         };
         let (mut shop, mut position) = (Shop::new(self.first_day, &resume.collector), 0);
+        let mut restated_nano = 0;
         loop {
             let now = now_nano();
             while let Some(event) = shop.next_until(now) {
                 position += 1;
                 if position > resume.lines {
                     give(event, position).await?;
+                }
+            }
+            if is_restatement_due(restated_nano, now) {
+                restated_nano = now;
+                for event in shop.restatements(now) {
+                    give(event, 0).await?;
                 }
             }
             give(shop.inventory(now), 0).await?;

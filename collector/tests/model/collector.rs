@@ -1,14 +1,16 @@
 //! A collector without spool, network and tasks, which passes what it reads through the real inference.
 
+use super::contract::{Contract, State};
 use super::engine::{Engine, Kind};
-use super::ledger::{ACTOR, BEGINNING, Ledger, SECOND};
+use super::ledger::{ACTOR, BEGINNING, SECOND};
 use e2l_collector::reconcile::{self, Ahead, Context, Inventory, Known, StepFinder};
 use e2l_ledger::event::report::{self, Gap, GapKind, Heartbeat, RunningContainer, UnconfirmedRun};
 use e2l_ledger::event::{Event, EventKind, Observation};
 use std::collections::BTreeMap;
 
-pub struct Collector {
-    pub ledger: Ledger,
+pub struct Collector<'a> {
+    contract: &'a mut Contract,
+    pub state: State,
     recorded: Vec<Event>,
     known: Known,
     finder: StepFinder,
@@ -48,11 +50,12 @@ fn offset(engine: &Engine) -> Ahead {
     }
 }
 
-impl Collector {
-    pub fn new(engine: &Engine) -> Self {
-        let (ledger, known, finder) = Default::default();
+impl<'a> Collector<'a> {
+    pub fn new(engine: &Engine, contract: &'a mut Contract) -> Self {
+        let (state, known, finder) = Default::default();
         let mut collector = Self {
-            ledger,
+            contract,
+            state,
             recorded: Vec::new(),
             known,
             finder,
@@ -84,12 +87,13 @@ impl Collector {
         if event.actor_id == id() {
             reconcile::narrow_gap(&self.known, &mut event, engine.host_now());
         }
+        reconcile::annotate(&self.known, &mut event);
         self.known.note(&event);
         if is_read {
             self.number += 1;
             self.known.touch(&event.actor_id, self.number);
         }
-        self.ledger.record("c", &event);
+        self.state = std::mem::take(&mut self.state).record(self.contract, &event, BEGINNING + engine.steady);
         self.recorded.push(event);
     }
 

@@ -3,8 +3,9 @@
 use super::ledger::{BEGINNING, SECOND};
 use e2l_collector::reconcile::{Attempt, Exit, Inspected, Phase, RunMark};
 use e2l_ledger::attributes::{CREATED, RESTART_COUNT, RUN};
-use e2l_ledger::event::{Event, EventKind, Facts, Observation, made_up_id};
-use rand::Rng;
+use e2l_ledger::event::labels::COMPOSE_PROJECT;
+use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources, made_up_id};
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;
@@ -33,12 +34,15 @@ pub struct Container {
     phase: Phase,
     /// Whether containerd has forgotten the last run.
     is_cleaned: bool,
+    memory: i64,
 }
 
 pub struct Engine {
     pub kind: Kind,
     /// Whether the collector has a clock of its own.
     is_remote: bool,
+    /// Whether limits are changed.
+    pub has_updates: bool,
     pub steady: i64,
     /// How far the engine's clock is ahead of the steady one.
     pub ahead: i64,
@@ -49,9 +53,18 @@ pub struct Engine {
 
 impl Container {
     fn labels(&self, kind: Kind) -> BTreeMap<String, String> {
-        BTreeMap::from_iter(
-            (kind == Kind::Containerd).then(|| (CREATED.to_owned(), self.created.to_string())),
-        )
+        let created = (kind == Kind::Containerd).then(|| (CREATED, self.created.to_string()));
+        let all = [("image", "shop".to_owned()), (COMPOSE_PROJECT, "shop".to_owned())]
+            .into_iter()
+            .chain(created);
+        all.map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+
+    fn resources(&self) -> Option<Resources> {
+        Some(Resources {
+            memory: Some(self.memory),
+            ..Resources::default()
+        })
     }
 }
 
@@ -60,6 +73,7 @@ impl Engine {
         Self {
             kind,
             is_remote,
+            has_updates: false,
             steady: 0,
             ahead: BEGINNING,
             containers: Vec::new(),
@@ -98,6 +112,7 @@ impl Engine {
                 created,
                 phase: Phase::Created,
                 is_cleaned: false,
+                memory: 1,
             });
             return self.perform(number, "create");
         };
@@ -109,7 +124,10 @@ impl Engine {
             Phase::Runs => &["die", "die", "pause", "exec_die"],
             Phase::Paused => &["unpause"],
         };
-        self.perform(number, possible.choose(random).unwrap());
+        match *possible.choose(random).unwrap() {
+            "exec_die" if self.has_updates && random.random() => self.perform(number, "update"),
+            action => self.perform(number, action),
+        }
     }
 
     pub fn end_all(&mut self) {
@@ -139,6 +157,7 @@ impl Engine {
             }
             ("pause", _) => container.phase = Phase::Paused,
             ("unpause", _) => container.phase = Phase::Runs,
+            ("update", _) => container.memory += 1,
             ("cleanup", _) => container.is_cleaned = true,
             ("destroy", _) => container.is_removed = true,
             _ => {}
@@ -167,10 +186,11 @@ impl Engine {
             received_nano: 0,
             sequence: 1,
             observation: Observation::Observed,
-            facts: run.map(|run| Facts {
-                started_nano: Some(run.started),
-                finished_nano: run.finished,
-                exit_code: run.finished.map(|_| 0),
+            facts: (run.is_some() || action == "update").then(|| Facts {
+                started_nano: run.map(|run| run.started),
+                finished_nano: run.and_then(|run| run.finished),
+                exit_code: run.and_then(|run| run.finished).map(|_| 0),
+                resources: container.resources().filter(|_| action != "die"),
                 ..Facts::default()
             }),
         });
@@ -207,7 +227,7 @@ impl Engine {
             finished_nano: runs.iter().rev().find_map(|run| run.finished),
             exit_code: Some(0),
             oom_killed: None,
-            resources: None,
+            resources: container.resources(),
             pod: None,
         };
         match self.kind {

@@ -1,10 +1,13 @@
 //! Builds and alters Raft messages, for tests that play a malicious peer. It lives here because only this
 //! crate knows their encoding.
 
-use crate::storage::types::{Payload, Pointer, SnapshotMessage, TypeConfig, decode, encode};
+use crate::interface::error::EncodingError;
+use crate::storage::types::{
+    Entry, EntryPayload, LeaderId, LogId, Payload, Pointer, SnapshotMessage, TypeConfig, Vote, VoteRequest,
+    decode, encode,
+};
 use bytes::Bytes;
-use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};
+use openraft::raft::AppendEntriesRequest;
 
 /// Passes each block proposal in an encoded `AppendEntries` request to `other`, and replaces the proposal if
 /// `other` returns a payload.
@@ -14,7 +17,7 @@ use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};
 pub fn replace_proposals(
     body: &[u8],
     mut other: impl FnMut(&Bytes) -> Option<Bytes>,
-) -> Result<Bytes, postcard::Error> {
+) -> Result<Bytes, EncodingError> {
     let mut request: AppendEntriesRequest<TypeConfig> = decode(body)?;
     for entry in &mut request.entries {
         if let EntryPayload::Normal(payload) = &entry.payload
@@ -30,7 +33,7 @@ pub fn replace_proposals(
 ///
 /// # Errors
 /// `body` is not such a request.
-pub fn proposals(body: &[u8]) -> Result<usize, postcard::Error> {
+pub fn proposals(body: &[u8]) -> Result<usize, EncodingError> {
     let request: AppendEntriesRequest<TypeConfig> = decode(body)?;
     let proposals = request.entries.iter();
     Ok(proposals
@@ -42,8 +45,8 @@ pub fn proposals(body: &[u8]) -> Result<usize, postcard::Error> {
 ///
 /// # Errors
 /// Encoding fails.
-pub fn vote_request(term: u64, candidate: u64) -> Result<Bytes, postcard::Error> {
-    let request: VoteRequest<u64> = VoteRequest::new(Vote::new(term, candidate), None);
+pub fn vote_request(term: u64, candidate: u64) -> Result<Bytes, EncodingError> {
+    let request = VoteRequest::new(Vote::new(term, candidate), None);
     encode(&request).map(Bytes::from)
 }
 
@@ -51,7 +54,7 @@ pub fn vote_request(term: u64, candidate: u64) -> Result<Bytes, postcard::Error>
 ///
 /// # Errors
 /// Encoding fails.
-pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, postcard::Error> {
+pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, EncodingError> {
     let request: AppendEntriesRequest<TypeConfig> = AppendEntriesRequest {
         vote: Vote::new_committed(term, leader),
         prev_log_id: None,
@@ -73,13 +76,13 @@ pub fn append(
     previous: (u64, u64, u64),
     payloads: Vec<Option<Bytes>>,
     commits: bool,
-) -> Result<Bytes, postcard::Error> {
-    let id = |term, leader, index| LogId::new(CommittedLeaderId::new(term, leader), index);
+) -> Result<Bytes, EncodingError> {
+    let id = |term, node_id, index| LogId::new(LeaderId { term, node_id }, index);
     let entry = |(index, payload): (u64, Option<Bytes>)| Entry {
         log_id: id(term, leader, index),
         payload: payload.map_or(EntryPayload::Blank, |bytes| EntryPayload::Normal(Payload(bytes))),
     };
-    let entries: Vec<Entry<TypeConfig>> = (previous.2 + 1..).zip(payloads).map(entry).collect();
+    let entries: Vec<Entry> = (previous.2 + 1..).zip(payloads).map(entry).collect();
     let request: AppendEntriesRequest<TypeConfig> = AppendEntriesRequest {
         vote: Vote::new_committed(term, leader),
         prev_log_id: Some(id(previous.0, previous.1, previous.2)),
@@ -96,7 +99,7 @@ pub fn append(
 pub fn pointer(
     (term, leader): (u64, u64),
     (height, header): (u64, [u8; 32]),
-) -> Result<Bytes, postcard::Error> {
+) -> Result<Bytes, EncodingError> {
     let message = SnapshotMessage {
         vote: Vote::new_committed(term, leader),
         pointer: Pointer { height, header },

@@ -50,7 +50,7 @@ pub use guard::HandleError;
 pub use interface::application::{
     Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
-pub use interface::error::{ConsensusError, ProposeError};
+pub use interface::error::{ConsensusError, EncodingError, ProposeError};
 pub use interface::leadership::{Leadership, RaftRole};
 pub use interface::options::RaftOptions;
 pub use interface::scheduler::{Job, Scheduler, Stopped, System, run_blocking};
@@ -62,5 +62,8 @@ pub mod conformance {
     //! The adapters and the messages, for openraft's own test suite and for tests that forge messages.
     pub use crate::storage::log_store::LogStore;
     pub use crate::storage::state_machine::StateMachine;
-    pub use crate::storage::types::{Payload, Pointer, SnapshotMessage, TypeConfig, decode, encode};
+    pub use crate::storage::types::{
+        AppendEntriesResponse, Entry, EntryPayload, LeaderId, LogId, ORIGIN, Payload, Pointer,
+        SnapshotMessage, TypeConfig, Vote, VoteRequest, decode, encode,
+    };
 }

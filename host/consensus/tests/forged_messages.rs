@@ -6,13 +6,17 @@ mod snapshots;
 use crate::support;
 
 use bytes::Bytes;
-use e2l_consensus::conformance::{Payload, Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::conformance::{
+    AppendEntriesResponse, Entry, EntryPayload, LeaderId, LogId, ORIGIN, Payload, Pointer, SnapshotMessage,
+    TypeConfig, Vote, VoteRequest, encode,
+};
 use e2l_consensus::{ConsensusError, HandleError, MessageKind, RaftNode, RaftOptions};
 use e2l_store::RaftLog;
 use futures::FutureExt;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
-use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, Vote};
+use openraft::Membership;
+use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use std::sync::Arc;
+use std::time::Duration;
 use support::{MemoryLedger, Wires, eventually};
 
 /// The node under test; node 1 leads it in term 1.
@@ -23,18 +27,24 @@ struct Follower {
     _directory: tempfile::TempDir,
 }
 
-fn log_id(term: u64, leader: u64, index: u64) -> LogId<u64> {
-    LogId::new(CommittedLeaderId::new(term, leader), index)
+fn log_id(term: u64, leader: u64, index: u64) -> LogId {
+    LogId::new(
+        LeaderId {
+            term,
+            node_id: leader,
+        },
+        index,
+    )
 }
 
-fn entry(term: u64, index: u64, payload: EntryPayload<TypeConfig>) -> Entry<TypeConfig> {
+fn entry(term: u64, index: u64, payload: EntryPayload) -> Entry {
     Entry {
         log_id: log_id(term, term, index),
         payload,
     }
 }
 
-fn proposal(term: u64, index: u64, text: &'static str) -> Entry<TypeConfig> {
+fn proposal(term: u64, index: u64, text: &'static str) -> Entry {
     entry(
         term,
         index,
@@ -45,9 +55,9 @@ fn proposal(term: u64, index: u64, text: &'static str) -> Entry<TypeConfig> {
 /// A message of the leader of a term, which is the node of the same number, to append after `previous`.
 fn append(
     term: u64,
-    previous: Option<LogId<u64>>,
-    entries: Vec<Entry<TypeConfig>>,
-    committed: Option<LogId<u64>>,
+    previous: Option<LogId>,
+    entries: Vec<Entry>,
+    committed: Option<LogId>,
 ) -> AppendEntriesRequest<TypeConfig> {
     AppendEntriesRequest {
         vote: Vote::new_committed(term, term),
@@ -82,7 +92,7 @@ impl Follower {
             proposal(1, 3, "second"),
         ];
         let accepted = follower
-            .append(&append(1, Some(LogId::default()), entries, Some(log_id(1, 1, 2))))
+            .append(&append(1, Some(ORIGIN), entries, Some(log_id(1, 1, 2))))
             .await;
         assert_eq!(accepted.unwrap(), AppendEntriesResponse::Success);
         eventually("the first proposal is applied", || async {
@@ -95,7 +105,7 @@ impl Follower {
     async fn append(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<AppendEntriesResponse<u64>, HandleError> {
+    ) -> Result<AppendEntriesResponse, HandleError> {
         let leader = request.vote.leader_id.node_id;
         let body = encode(request).unwrap().into();
         let answer = self
@@ -164,7 +174,7 @@ async fn nobody_asks_for_votes_for_another_or_in_a_far_term() {
         vote: Vote::new(term, node),
         last_log_id: Some(log_id(1, 1, 3)),
     };
-    let handle = |request: VoteRequest<u64>| {
+    let handle = |request: VoteRequest| {
         let body = encode(&request).unwrap().into();
         follower.node.handle(3, 3, MessageKind::Vote, body)
     };
@@ -190,7 +200,7 @@ async fn messages_whose_sender_hangs_up_do_not_pile_up_in_raft() {
         send(MessageKind::Vote, encode(&request).unwrap())
     };
     let term = |answer: Bytes| {
-        let answer: VoteResponse<u64> = e2l_consensus::conformance::decode(&answer).unwrap();
+        let answer: VoteResponse<TypeConfig> = e2l_consensus::conformance::decode(&answer).unwrap();
         answer.vote.leader_id.term
     };
     eventually("it hears no leader any more", || async {
@@ -298,7 +308,7 @@ async fn no_candidate_ends_the_lead_of_a_leader_that_is_heard() {
     let request = VoteRequest::new(Vote::new(9, 3), Some(log_id(9, 3, 1 << 40)));
     let body = encode(&request).unwrap().into();
     let answer = follower.node.handle(3, 3, MessageKind::Vote, body).await.unwrap();
-    let answer: VoteResponse<u64> = e2l_consensus::conformance::decode(&answer).unwrap();
+    let answer: VoteResponse<TypeConfig> = e2l_consensus::conformance::decode(&answer).unwrap();
     assert!(!answer.vote_granted && answer.vote == Vote::new_committed(1, 1));
     follower.append(&Follower::heartbeat(1)).await.unwrap();
 }
@@ -393,7 +403,7 @@ async fn entries_follow_each_other() {
 async fn no_leader_says_who_votes() {
     for (term, voters) in [(1, [1, 2, 3]), (3, [1, 2, 4])] {
         let follower = Follower::new().await;
-        let payload = EntryPayload::Membership(Membership::new(vec![voters.into()], None));
+        let payload = EntryPayload::Membership(Membership::new_with_defaults(vec![voters.into()], []));
         let request = append(term, Some(log_id(1, 1, 3)), vec![entry(1, 4, payload)], None);
         let error = follower.refused(&request).await;
         assert!(error.to_string().contains("it names voters"), "{error}");
@@ -632,4 +642,34 @@ async fn a_later_leaders_vote_is_adopted_before_its_entries_are_judged() {
     follower.refused(&with_gap).await;
     let answer = follower.append(&Follower::heartbeat(1)).await.unwrap();
     assert_eq!(answer, AppendEntriesResponse::HigherVote(with_gap.vote));
+}
+
+#[tokio::test]
+async fn the_commit_id_of_a_conflicting_request_is_not_kept() {
+    let follower = Follower::new().await;
+    let absent = Some(log_id(2, 2, 1000));
+    let answer = follower.append(&append(3, absent, Vec::new(), absent)).await;
+    assert_eq!(answer.unwrap(), AppendEntriesResponse::Conflict);
+    let blank = entry(3, 4, EntryPayload::Blank);
+    follower
+        .append(&append(3, Some(log_id(1, 1, 3)), vec![blank], None))
+        .await
+        .unwrap();
+    follower
+        .goes_on_after(log_id(3, 3, 4), &["first", "second", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn invented_ids_of_a_committed_entry_do_not_block_a_node() {
+    let follower = Follower::new().await;
+    let entries = vec![proposal(1, 3, "second"), entry(1, 4, EntryPayload::Blank)];
+    for (term, entries) in [(50, entries), (51, Vec::new())] {
+        let request = append(1, Some(log_id(term, 1, 2)), entries, None);
+        let answer = tokio::time::timeout(Duration::from_secs(30), follower.append(&request));
+        assert_eq!(answer.await.unwrap().unwrap(), AppendEntriesResponse::Success);
+    }
+    follower
+        .goes_on_after(log_id(1, 1, 4), &["first", "second", "next"])
+        .await;
 }

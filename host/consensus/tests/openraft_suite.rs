@@ -6,7 +6,7 @@ use crate::support;
 use e2l_consensus::conformance::{LogStore, StateMachine, TypeConfig};
 use e2l_store::RaftLog;
 use openraft::StorageError;
-use openraft::testing::{StoreBuilder, Suite};
+use openraft::testing::log::{StoreBuilder, Suite};
 use parking_lot::Mutex;
 use std::sync::{Arc, Weak};
 use support::MemoryLedger;
@@ -16,7 +16,7 @@ use support::MemoryLedger;
 struct Stores(Mutex<Weak<MemoryLedger>>);
 
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for Stores {
-    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, StateMachine), StorageError<u64>> {
+    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
         let directory = tempfile::tempdir().unwrap();
         let log = RaftLog::open(&directory.path().join("log")).unwrap();
         let ledger = self.0.lock().upgrade().unwrap_or_default();
@@ -30,7 +30,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for Sto
     }
 }
 
-#[test]
-fn stores_keep_the_contract_of_openraft() {
-    Suite::test_all(Stores::default()).unwrap();
+#[tokio::test]
+async fn stores_keep_the_contract_of_openraft() {
+    Suite::test_all(Stores::default()).await.unwrap();
 }

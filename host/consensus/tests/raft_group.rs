@@ -4,13 +4,13 @@
 use crate::support;
 
 use bytes::Bytes;
-use e2l_consensus::conformance::encode;
-use e2l_consensus::{MessageKind, OrderedAt};
-use openraft::raft::{AppendEntriesResponse, VoteRequest};
-use openraft::{CommittedLeaderId, LogId, Vote};
+use e2l_consensus::conformance::{AppendEntriesResponse, LeaderId, LogId, Vote, VoteRequest, encode};
+use e2l_consensus::{MessageKind, OrderedAt, RaftNode, RaftOptions};
+use e2l_store::RaftLog;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use support::Group;
+use support::{Group, MemoryLedger, Wires};
 
 async fn propose_all(group: &Group, range: std::ops::Range<usize>) {
     for number in range {
@@ -176,6 +176,28 @@ async fn a_leader_is_elected_where_a_round_trip_takes_more_than_a_second() {
     assert_eq!(leaders(), [leader]);
 }
 
+#[tokio::test]
+#[ignore = "long"]
+async fn the_only_voter_keeps_its_term_although_nobody_answers_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let (options, log) = (
+        RaftOptions::new(1, [1].into()),
+        RaftLog::open(directory.path()).unwrap(),
+    );
+    let (ledger, wires) = (Arc::<MemoryLedger>::default(), Arc::<Wires>::default());
+    let node = RaftNode::start(options, log, ledger, wires.end(1)).await.unwrap();
+    let term = node
+        .leadership()
+        .wait_for(|now| now.is_leader())
+        .await
+        .unwrap()
+        .term;
+    // Longer than a leader waits for a majority.
+    tokio::time::sleep(Duration::from_secs(7)).await;
+    node.propose("late".into()).await.unwrap();
+    assert_eq!(node.reach().term, term);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_alone_does_not_hear_the_leader_ends_no_lead() {
     let group = Group::found().await;
@@ -220,8 +242,14 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     let leader = group.leader().await;
     let liar = group.ids().into_iter().find(|id| *id != leader).unwrap();
     let term = group.node(leader).leadership().borrow().term;
-    let far = LogId::new(CommittedLeaderId::new(term, leader), u64::MAX);
-    let lies: [AppendEntriesResponse<u64>; 4] = [
+    let far = LogId::new(
+        LeaderId {
+            term,
+            node_id: leader,
+        },
+        u64::MAX,
+    );
+    let lies: [AppendEntriesResponse; 4] = [
         AppendEntriesResponse::HigherVote(Vote::new(u64::MAX, liar)),
         AppendEntriesResponse::HigherVote(Vote::new(0, liar)),
         AppendEntriesResponse::PartialSuccess(Some(far)),
@@ -296,7 +324,13 @@ async fn a_node_that_has_voted_in_a_later_term_than_a_new_leaders_takes_part_aga
     for other in [first, liar] {
         group.wires.cut((outsider, other), true);
     }
-    let last = LogId::new(CommittedLeaderId::new(LATER - 1, liar), 9);
+    let last = LogId::new(
+        LeaderId {
+            term: LATER - 1,
+            node_id: liar,
+        },
+        9,
+    );
     let request = Bytes::from(encode(&VoteRequest::new(Vote::new(LATER, liar), Some(last))).unwrap());
     support::eventually("it votes in the later term", || async {
         let node = group.node(outsider);

@@ -61,7 +61,8 @@ fn growing_tables() -> Vec<u8> {
         MemArg {
             offset: 0,
             align: 2,
-            memory_index: 0,
+            target: wasm_encoder::MemArgTarget::Memory(0),
+            ordering: None,
         },
     );
     // The context and the function's name come first.

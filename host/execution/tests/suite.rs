@@ -8,6 +8,8 @@ mod execution;
 mod governance;
 mod large_outputs;
 mod preparations;
+mod private_bills;
 mod query_reads;
+mod random_bills;
 mod state_in_a_block;
 mod statements;

@@ -28,6 +28,9 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+// For its features only: see Cargo.toml.
+use regex_syntax as _;
+
 mod admission;
 mod engine;
 mod error;

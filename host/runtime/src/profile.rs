@@ -5,7 +5,7 @@ use wasmparser::WasmFeatures;
 use wasmtime::{Config, OptLevel, Strategy};
 
 /// Version of wasmtime, as pinned in the workspace.
-const ENGINE: &str = "wasmtime 48.0.12";
+const ENGINE: &str = "wasmtime 52.0.1";
 
 /// Native stack that compiled code may use, in bytes. It is fixed, because the depth at which a recursion
 /// overflows affects a transaction's result. That depth also depends on the processor architecture, so the

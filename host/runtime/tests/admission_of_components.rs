@@ -434,7 +434,14 @@ fn what_differs_between_machines_or_is_switched_off_is_invalid() {
             "tail calls",
             functions_module(1, &[], &[Instruction::ReturnCall(0)]),
         ),
-        ("atomics", functions_module(1, &[], &[Instruction::AtomicFence])),
+        (
+            "atomics",
+            functions_module(
+                1,
+                &[],
+                &[Instruction::AtomicFence(wasm_encoder::Ordering::SeqCst)],
+            ),
+        ),
         ("exceptions", functions_module(1, &[], &exception)),
         (
             "types that need a garbage collector",

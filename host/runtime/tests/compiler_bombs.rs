@@ -50,7 +50,8 @@ const fn bomb(name: &'static str, locals: u32, write: Write) -> Bomb {
 const PLACE: MemArg = MemArg {
     offset: 0,
     align: 2,
-    memory_index: 0,
+    target: wasm_encoder::MemArgTarget::Memory(0),
+    ordering: None,
 };
 
 /// Gives every local another value.

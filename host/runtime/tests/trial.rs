@@ -134,7 +134,8 @@ fn vector_contract(instructions: usize) -> Contract {
     let place = MemArg {
         offset: 0,
         align: 4,
-        memory_index: 0,
+        target: wasm_encoder::MemArgTarget::Memory(0),
+        ordering: None,
     };
     let mut body = vec![
         Instruction::I32Const(0),

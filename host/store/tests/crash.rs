@@ -63,7 +63,7 @@ fn raft_writer() {
     let Some(dir) = writer_dir() else { return };
     let log = RaftLog::open(&dir).unwrap();
     let start = log.last_index().map_or(0, |last| last + 1);
-    for index in start.. {
+    for index in start..u64::MAX {
         log.append(&[(index, entry(index))]).unwrap();
         log.flush().unwrap();
         log.save_vote(&index.to_be_bytes()).unwrap();

@@ -2,13 +2,13 @@
 
 use billing_terms::Rounding;
 use num_bigint::{BigInt, Sign};
-use num_rational::BigRational;
+use num_rational::Ratio;
 
 /// Maximum length of a parsed number, in characters.
 const MAX_DIGITS: usize = 100;
 
 /// A rational number of arbitrary precision. All quantities and amounts use it.
-pub type Exact = BigRational;
+pub type Exact = Ratio<BigInt>;
 
 /// Converts an integer to an exact number.
 pub fn whole(number: impl Into<BigInt>) -> Exact {

@@ -103,6 +103,14 @@ impl<'a> EventRef<'a> {
         self.attributes
     }
 
+    /// Returns the value of one attribute.
+    pub fn attribute(&self, name: &str) -> Option<&'a str> {
+        // Comparing bytes saves the fuel for checking every string again.
+        let Attributes { mut rest, left } = self.attributes;
+        let mut pairs = (0..left).map_while(|_| Some((rest.prefixed()?, rest.prefixed()?)));
+        std::str::from_utf8(pairs.find(|(key, _)| *key == name.as_bytes())?.1).ok()
+    }
+
     /// Returns the offset and the length of the subject's id in the encoded event, in bytes.
     pub fn id_span(&self) -> (u32, u32) {
         // The id follows version, kind, the action and two 4-byte lengths. The casts are safe, because action

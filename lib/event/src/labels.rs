@@ -7,13 +7,9 @@ pub const RESERVED: &str = "event2ledger.";
 pub const MAX_KEY: usize = 128;
 /// Longest value of a recorded attribute, bytes.
 pub const MAX_VALUE: usize = 512;
-/// Action of the inferred event that records a container's labels again: after the actors have changed the
-/// recorded label keys, or after [`RELABEL_EVERY`].
+/// Action of the inferred event that records a container's labels again, as after the actors have changed the
+/// recorded label keys.
 pub const RELABEL_ACTION: &str = "labels";
-/// A collector records a running container's labels again after this time: one week, in nanoseconds. The
-/// contract then indexes the container again, so that readers find all running containers near the end of an
-/// index.
-pub const RELABEL_EVERY: i64 = 7 * 86_400_000_000_000;
 
 /// Label with the name of a Compose project.
 pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";

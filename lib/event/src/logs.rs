@@ -5,6 +5,7 @@
 //! slash, and any part that may contain one comes last.
 
 use crate::day::Day;
+use crate::labels::MAX_VALUE;
 use crate::subject::{Subject, short};
 
 /// Name of the log that lists every actor that has recorded an event, in the order of their first events.
@@ -185,6 +186,40 @@ pub fn collectors(actor: &str) -> Vec<u8> {
     join(&["collectors", actor])
 }
 
+/// Names the log of a collector's reports other than heartbeats and inventories, without what they say about containers
+/// and addresses.
+pub fn reports(actor: &str, collector: &str) -> Vec<u8> {
+    join(&["reports", actor, collector])
+}
+
+/// Like [`reports`], for its heartbeats and inventories.
+pub fn heartbeats(actor: &str, collector: &str) -> Vec<u8> {
+    join(&["heartbeats", actor, collector])
+}
+
+/// What a container is filed under, so that a bill can have one customer's events and nobody else's.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Owner(pub Vec<u8>);
+
+impl Owner {
+    /// Returns the owner of a project's containers.
+    pub fn of_project(name: &str) -> Self {
+        let name = name.as_bytes();
+        Self([b"project=", name.get(..MAX_VALUE).unwrap_or(name)].concat())
+    }
+
+    /// Names the log of the events that an actor's collectors have recorded of this owner's containers.
+    pub fn log(&self, actor: &str) -> Vec<u8> {
+        [b"owner/", actor.as_bytes(), b"/", &self.0].concat()
+    }
+
+    /// Names the log that says up to when [`log`](Self::log) may lack containers. Each entry is the time (i64,
+    /// big-endian) of a block that has filed a container which is not restated, or 0.
+    pub fn incomplete(&self, actor: &str) -> Vec<u8> {
+        [b"incomplete/", actor.as_bytes(), b"/", &self.0].concat()
+    }
+}
+
 /// An index: a log of the ids of the containers that share a property, as recorded by one actor's collectors.
 /// An id may appear more than once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -200,6 +235,8 @@ pub enum Index<'a> {
     Service(&'a str),
     /// Containers of this project: a Swarm stack, a Compose project or a Kubernetes namespace.
     Project(&'a str),
+    /// Containers that would be of this project if their doubtful labels counted.
+    Doubtful(&'a str),
     /// All containers that the collector with this name has recorded.
     Host(&'a str),
     /// Containers with this label, whose key must be on the network's list of recorded labels.
@@ -221,6 +258,7 @@ impl Index<'_> {
             Self::Image(value) => ("image", "", value),
             Self::Service(value) => ("service", "", value),
             Self::Project(value) => ("project", "", value),
+            Self::Doubtful(value) => ("doubtful", "", value),
             Self::Host(collector) => ("host", "", collector),
             Self::Label { key, value } => ("label", key, value),
         };

@@ -58,5 +58,5 @@ pub use rotation::{
 };
 pub use tls::{
     CertificateRefused, ExpectedPeer, IntroductionConfig, LogLimit, Presented, StaticTrust, Trust,
-    client_config, introduction_config, server_config,
+    client_config, crypto_provider, introduction_config, server_config,
 };

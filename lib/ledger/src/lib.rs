@@ -43,7 +43,6 @@
 //! ```
 
 mod action;
-pub mod attributes;
 mod block;
 mod config;
 mod encoding;
@@ -67,6 +66,7 @@ pub use config::{
     check_address,
 };
 pub use e2l_event as event;
+pub use e2l_event::attributes;
 pub use encoding::{
     Canonical, DecodeError, Digest, Domain, Hasher, InclusionProof, ParseDigestError, Shared, merkle_root,
 };

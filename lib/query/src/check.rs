@@ -154,7 +154,7 @@ impl<S: Source> Reader<'_, S> {
             // that silence by choosing a height below the collector's latest reports.
             if self
                 .fetcher(&record.name)
-                .has_reported_since(record, statement, height)
+                .has_reported_since(record, (pricing.evidence(), statement), height)
                 .await?
             {
                 return Ok(Some(

@@ -26,7 +26,10 @@ fn changed(change: impl FnOnce(&mut Value, &mut Proofs)) -> String {
     let mut proofs = borsh::from_slice(&borsh::to_vec(&file.answers().unwrap()).unwrap()).unwrap();
     let mut file = json!(file);
     change(&mut file, &mut proofs);
-    file["proofs"] = hex::encode(lz4_flex::compress_prepend_size(&borsh::to_vec(&proofs).unwrap())).into();
+    file["proofs"] = hex::encode(lz4_flex::block::compress_prepend_size(
+        &borsh::to_vec(&proofs).unwrap(),
+    ))
+    .into();
     file.to_string()
 }
 

@@ -3,17 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+/// Returns the directory of the running test's profile, such as `target/debug`.
+fn profile_directory() -> PathBuf {
+    let test = std::env::current_exe().expect("a test has an executable");
+    let mut above = test.ancestors();
+    let directory = above.find(|directory| directory.join(".cargo-lock").exists());
+    directory
+        .expect("a test is in cargo's target directory")
+        .to_owned()
+}
+
 /// Returns the path of a workspace binary that was built with the same profile as the running test.
 ///
 /// # Panics
 /// The binary has not been built.
 pub fn binary(name: &str) -> PathBuf {
-    let test = std::env::current_exe().expect("a test has an executable");
-    let path = test
-        .ancestors()
-        .nth(2)
-        .expect("target/debug/deps/test")
-        .join(name);
+    let path = profile_directory().join(name);
     assert!(
         path.is_file(),
         "{} is missing: run `cargo build --workspace --bins`",
@@ -93,12 +98,7 @@ struct Component(#[allow(dead_code)] tempfile::TempDir, PathBuf);
 impl Component {
     fn built(source: &str) -> Self {
         let source = repository().join(source);
-        let cache = std::env::current_exe().expect("a test has an executable");
-        let cache = cache
-            .ancestors()
-            .nth(3)
-            .expect("target/debug/deps/test")
-            .join("tmp");
+        let cache = profile_directory().with_file_name("tmp");
         let built = e2l_chaincode_builder::build_once(&source, &cache).expect("the contract builds");
         let directory = tempfile::tempdir().expect("a temporary directory");
         let name = source

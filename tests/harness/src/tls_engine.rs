@@ -1,5 +1,6 @@
 //! Puts a container engine behind a TLS proxy that requires a client certificate.
 
+use e2l_identity::crypto_provider;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,6 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -105,7 +105,7 @@ fn server(authority: &Authority) -> ServerConfig {
     roots
         .add(CertificateDer::from_pem_slice(pem).expect("a certificate"))
         .expect("an authority");
-    let provider = Arc::new(default_provider());
+    let provider = crypto_provider();
     let callers = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone());
     let (certificate, key) = authority.certify();
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");

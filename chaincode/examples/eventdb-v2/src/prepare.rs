@@ -23,11 +23,11 @@ const PAGE: u32 = 16;
 /// again, at about 500 units of fuel per day. After the last step, the peer activates this version before it
 /// executes another event.
 pub fn prepare(from: &str) -> Result<bool, Rejection> {
-    // Upgrade only from version 1.0.0 or from nothing. A later version may have built this index with
+    // Upgrade only from version 1 or from nothing. A later version may have built this index with
     // different keys.
-    if !matches!(from, "" | "1.0.0") {
+    if !matches!(from, "" | "1.0.0" | "1.1.0") {
         return Err(reject(format!(
-            "version {} follows version 1.0.0, not `{from}`",
+            "version {} follows version 1.0.0 or 1.1.0, not `{from}`",
             env!("CARGO_PKG_VERSION")
         )));
     }

@@ -1,7 +1,7 @@
 //! The state that all request handlers share.
 
 use crate::backend::Backend;
-use rand::Rng;
+use rand::RngExt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;

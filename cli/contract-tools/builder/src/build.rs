@@ -135,7 +135,7 @@ fn build_staged(
     let component = ComponentEncoder::default()
         .validate(true)
         .module(&module)
-        .and_then(|mut encoder| encoder.encode())
+        .and_then(|encoder| encoder.encode())
         .map_err(|error| BuildError::NotAContract(format!("{error:#}")))?;
     let digest = Domain::Chaincode.hash(&component);
     Ok(Built {

@@ -88,8 +88,8 @@ pub struct QueryArgs {
 /// Arguments of `e2l chaincode propose`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ProposeArgs {
-    /// A component (`e2l chaincode build`), a package (`e2l chaincode package`), or `billing` for the
-    /// built-in billing contract
+    /// A component (`e2l chaincode build`), a package (`e2l chaincode package`), or `billing` or `eventdb` for
+    /// that contract of this release
     #[arg(value_name = "FILE")]
     pub component: PathBuf,
     /// Name to deploy the contract under [default: its own name]

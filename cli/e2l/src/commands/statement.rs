@@ -294,6 +294,9 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     }
     if let Some(out) = &args.out {
         session.note(&out.write(&source, &checked).await?);
+        if out.has_proofs() {
+            source.warn_unless_private();
+        }
     }
     live_reader(session)?
         .reader()

@@ -22,13 +22,13 @@ impl VerifiedCache for CacheShelf {
         let bytes = std::fs::read(self.0.as_ref()?.join(name)).ok()?;
         let (checksum, packed) = bytes.split_first_chunk::<32>()?;
         (*checksum == checksum_of(packed)).then_some(())?;
-        lz4_flex::decompress_size_prepended(packed).ok()
+        lz4_flex::block::decompress_size_prepended(packed).ok()
     }
 
     fn put(&self, name: &str, content: &[u8]) {
         let Some(directory) = &self.0 else { return };
         let write = || {
-            let packed = lz4_flex::compress_prepend_size(content);
+            let packed = lz4_flex::block::compress_prepend_size(content);
             let mut file = tempfile::NamedTempFile::new_in(directory)?;
             file.write_all(&checksum_of(&packed))?;
             file.write_all(&packed)?;

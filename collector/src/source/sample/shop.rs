@@ -6,10 +6,11 @@
 
 use crate::events::gap;
 use crate::events::own_event;
-use e2l_ledger::Domain;
-use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE, RELABEL_ACTION};
+use e2l_ledger::attributes::ALIVE;
+use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE};
 use e2l_ledger::event::report::{EngineReport, Inventory, RunningContainer};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
+use e2l_ledger::{Action, Domain};
 use e2l_usage::{DAY, time_of};
 use std::collections::BTreeMap;
 
@@ -128,8 +129,8 @@ pub struct Shop {
     /// is due.
     agenda: BTreeMap<(i64, usize), Event>,
     scheduled: usize,
-    /// Start times of the running containers, by id.
-    running: BTreeMap<String, i64>,
+    /// The `start` of each running container, by id.
+    running: BTreeMap<String, Event>,
 }
 
 impl Shop {
@@ -157,7 +158,7 @@ impl Shop {
             .filter(|next| next.key().0 <= moment_nano)?
             .remove();
         match event.action.as_str() {
-            "start" => drop(self.running.insert(event.actor_id.clone(), event.time_nano)),
+            "start" => drop(self.running.insert(event.actor_id.clone(), event.clone())),
             "die" | "destroy" => drop(self.running.remove(&event.actor_id)),
             Inventory::ACTION => return Some(self.inventory(event.time_nano)),
             _ => {}
@@ -167,9 +168,9 @@ impl Shop {
 
     /// Builds an inventory of the containers that run after the last event returned.
     pub fn inventory(&self, time_nano: i64) -> Event {
-        let containers = self.running.iter().map(|(id, started)| RunningContainer {
+        let containers = self.running.iter().map(|(id, start)| RunningContainer {
             id: id.clone(),
-            started_nano: Some(*started),
+            started_nano: Some(start.time_nano),
         });
         let inventory = Inventory {
             containers: containers.collect(),
@@ -216,7 +217,7 @@ impl Shop {
             self.schedule_opening();
         }
         if day % 7 == FIRST_RELEASE_DAY {
-            self.schedule_release(day / 7);
+            self.schedule_replicas(self.release_time(day / 7), self.release_time(day / 7 + 1));
         }
         self.schedule([midnight, midnight + 12 * HOUR].map(|time| self.inventory(time)));
         // 1970 began on a Thursday.
@@ -243,7 +244,19 @@ impl Shop {
         }
     }
 
-    fn schedule_opening(&mut self) {
+    /// Returns what a collector restates every day: its host, and each running container.
+    pub fn restatements(&self, time_nano: i64) -> Vec<Event> {
+        let running = self.running.values().map(|start| Event {
+            action: Action::RUNNING.to_owned(),
+            time: time_nano / SECOND,
+            time_nano,
+            observation: Observation::Inferred,
+            ..start.clone()
+        });
+        running.chain([self.engine(time_nano)]).collect()
+    }
+
+    fn engine(&self, time_nano: i64) -> Event {
         let engine = EngineReport {
             name: Some("Sample".to_owned()),
             host: Some("sample-host".to_owned()),
@@ -251,36 +264,21 @@ impl Shop {
             memory: Some(32 << 30),
             ..EngineReport::default()
         };
-        self.schedule([own_event(
+        own_event(
             &self.collector,
             EngineReport::ACTION,
             engine.attributes(),
-            self.opened_nano,
-        )]);
+            time_nano,
+        )
+    }
+
+    fn schedule_opening(&mut self) {
+        self.schedule([self.engine(self.opened_nano)]);
         for service in [DB, CACHE, PROXY] {
             let (replica, started) = self.create(service, 1, self.opened_nano + MINUTE);
             self.schedule([replica.start(started)]);
         }
         self.schedule_replicas(self.opened_nano + 2 * MINUTE, self.release_time(0));
-    }
-
-    fn schedule_release(&mut self, week: i64) {
-        let time = self.release_time(week);
-        self.schedule_replicas(time, self.release_time(week + 1));
-        // Real collectors record the labels of long-running containers again every week, so that billing
-        // finds those containers. The sample does the same.
-        for service in [DB, CACHE, PROXY] {
-            let replica = Replica {
-                service,
-                number: 1,
-                release: 0,
-                created_nano: self.opened_nano + MINUTE,
-            };
-            self.schedule([Event {
-                observation: Observation::Inferred,
-                ..replica.event(RELABEL_ACTION, time, Facts::default())
-            }]);
-        }
     }
 
     /// The containers of one release. They start one after another, and each stops half a minute after its
@@ -305,15 +303,17 @@ impl Shop {
     /// container gone.
     fn schedule_outage(&mut self, reports: Replica, started: i64) {
         let (down, up) = (started + 10 * MINUTE, started + 220 * MINUTE);
+        let mut gone = gap::unproven(
+            &reports.id(),
+            "container is gone, its end was not read",
+            (down, up),
+        );
+        gone.attributes.insert(ALIVE.to_owned(), down.to_string());
         self.schedule([
             reports.start(started),
             self.inventory(down),
             gap::unproven(&self.collector, "the sample's collector was down", (down, up)),
-            gap::unproven(
-                &reports.id(),
-                "container is gone, its end was not read",
-                (down, up),
-            ),
+            gone,
             Event {
                 observation: Observation::Inferred,
                 facts: None,

@@ -3,7 +3,7 @@
 
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use rand::rngs::StdRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 
 /// The cycle of actions that each container repeats.
@@ -46,7 +46,7 @@ enum IdKind {
 impl Generator {
     /// Creates a generator. The same seed gives the same ids; without a seed they are random.
     pub fn new(seed: Option<u64>, containers: u32) -> Self {
-        let seed = seed.unwrap_or_else(|| StdRng::from_os_rng().next_u64());
+        let seed = seed.unwrap_or_else(rand::random);
         let images = 0..IMAGES.len() as u64;
         let digest = |image| format!("sha256:{}", id(&mut draw(seed, IdKind::Image, image)));
         Self {

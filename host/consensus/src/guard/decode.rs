@@ -2,9 +2,8 @@
 //! of blank entries or voters would take 70 times its size.
 
 use super::error::{HandleError, MAX_ENTRIES};
-use crate::storage::types::{TypeConfig, decode};
+use crate::storage::types::{Entry, LogId, TypeConfig, decode};
 use openraft::raft::AppendEntriesRequest;
-use openraft::{Entry, LogId};
 use serde::Deserialize;
 
 /// The variant index of `EntryPayload::Membership` in the encoding.
@@ -28,8 +27,8 @@ pub(super) fn decode_append(mut body: &[u8]) -> Result<AppendEntriesRequest<Type
     })
 }
 
-fn take_entry(body: &mut &[u8]) -> Result<Entry<TypeConfig>, HandleError> {
-    let (id, kind): (LogId<u64>, u32) = take(&mut { *body })?;
+fn take_entry(body: &mut &[u8]) -> Result<Entry, HandleError> {
+    let (id, kind): (LogId, u32) = take(&mut { *body })?;
     if kind == MEMBERSHIP {
         return Err(HandleError::Order {
             index: id.index,
@@ -55,19 +54,18 @@ pub(super) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, HandleE
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::types::encode;
-    use openraft::Vote;
+    use crate::storage::types::{ORIGIN, Vote, encode};
 
     /// These messages end where their bulk would begin, so decoding the bulk first gives another error.
     #[test]
     fn a_message_is_refused_before_its_bulk_is_decoded() {
-        let start = (Vote::new_committed(1, 1u64), None::<LogId<u64>>);
+        let start = (Vote::new_committed(1, 1u64), None::<LogId>);
         let many = encode(&(start, 16_000_000usize)).unwrap();
         assert!(matches!(
             decode_append(&many),
             Err(HandleError::TooMany(16_000_000))
         ));
-        let voters = encode(&(start, 1usize, LogId::<u64>::default(), MEMBERSHIP)).unwrap();
+        let voters = encode(&(start, 1usize, ORIGIN, MEMBERSHIP)).unwrap();
         assert!(matches!(decode_append(&voters), Err(HandleError::Order { .. })));
     }
 }

@@ -3,9 +3,8 @@
 
 use super::{Guard, HandleError, MAX_BODY};
 use crate::interface::application::{Incoming, Refusal, Retry};
-use crate::storage::types::{TypeConfig, proposal};
+use crate::storage::types::{Entry, EntryPayload, LeaderId, LogId, TypeConfig, Vote, proposal};
 use openraft::raft::AppendEntriesRequest;
-use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
 /// Largest block proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can replicate it in one
 /// message.
@@ -66,7 +65,7 @@ impl Guard {
 
     /// Checks a message's `prev_log_id`. If this node has a different entry at that index, Raft would
     /// truncate the log there, so the entry must be replaceable.
-    fn check_previous(&self, previous: &LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
+    fn check_previous(&self, previous: &LogId, vote: &Vote) -> Result<(), HandleError> {
         let index = previous.index;
         if self.held(index)?.is_none_or(|held| held.log_id == *previous) || self.is_below_blocks(index) {
             return Ok(());
@@ -76,7 +75,7 @@ impl Guard {
 
     /// Returns whether the entry is new to the log, so that Raft will append it. Fails if the entry conflicts
     /// with a stored entry that must not be replaced.
-    fn is_fresh(&self, sent: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<bool, HandleError> {
+    fn is_fresh(&self, sent: &Entry, vote: &Vote) -> Result<bool, HandleError> {
         let index = sent.log_id.index;
         if self.log.last_index().max(self.log.purged_index()) < Some(index) {
             return Ok(true);
@@ -121,7 +120,7 @@ impl Guard {
 
     /// Checks that Raft may truncate the log at `index`. Committed entries must stay. So must entries that
     /// the leader of `vote` has created in its current term, because this node has already acknowledged them.
-    pub(super) fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+    pub(super) fn check_replaceable(&self, index: u64, vote: &Vote) -> Result<(), HandleError> {
         if index <= self.known_committed()? {
             return Err(HandleError::Diverged(index));
         }
@@ -136,7 +135,7 @@ impl Guard {
         Ok(())
     }
 
-    fn check_fresh(&self, leader: LeaderId<u64>, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
+    fn check_fresh(&self, leader: LeaderId, fresh: &[&Entry]) -> Result<(), HandleError> {
         let (applied, last) = (self.applied(), self.log.last_index().unwrap_or(0));
         let mut proposals = Vec::new();
         for entry in fresh {
@@ -162,10 +161,10 @@ impl Guard {
 /// Checks an entry's index, size and term. `below` is the leader that created the preceding entry, and
 /// `present` is the sender.
 fn check_order(
-    entry: &Entry<TypeConfig>,
+    entry: &Entry,
     index: u64,
-    below: Option<LeaderId<u64>>,
-    present: LeaderId<u64>,
+    below: Option<LeaderId>,
+    present: LeaderId,
 ) -> Result<(), &'static str> {
     let leader = entry.log_id.leader_id;
     if entry.log_id.index != index {
@@ -178,7 +177,7 @@ fn check_order(
         return Err("its term lies before that of the entry below, or after the leader's");
     }
     // openraft stops when it finds a term with two leaders.
-    let is_other = |known: LeaderId<u64>| known.term == leader.term && known != leader;
+    let is_other = |known: LeaderId| known.term == leader.term && known != leader;
     if below.is_some_and(is_other) || is_other(present) {
         return Err("its term had another leader");
     }

@@ -19,11 +19,10 @@ use crate::guard::refused_leaders::RefusedLeaders;
 use crate::guard::sender_locks::SenderLocks;
 use crate::guard::terms::highest_term;
 use crate::interface::application::{Application, Refusal, Retry};
-use crate::storage::types::{PreVote, SnapshotMessage, TypeConfig, log_id};
+use crate::storage::types::{Entry, LogId, PreVote, SnapshotMessage, TypeConfig, Vote, VoteRequest, log_id};
 use decode::parse;
 use e2l_store::RaftLog;
-use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{Entry, LogId, Vote};
+use openraft::raft::AppendEntriesRequest;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -35,8 +34,8 @@ pub struct Guard {
     log: RaftLog,
     /// Index of the last entry applied.
     applied: Arc<AtomicU64>,
-    /// The highest commit index passed to Raft. The stored commit index can lag behind, because Raft writes
-    /// it only after responding.
+    /// The highest index that Raft is known to have committed. The stored commit index can lag behind,
+    /// because Raft writes it only when it applies the entries.
     passed_commit: AtomicU64,
     refused: RefusedLeaders,
     voters: BTreeSet<u64>,
@@ -46,18 +45,12 @@ pub struct Guard {
 
 /// A validated `AppendEntries` request, ready for Raft.
 pub struct ValidatedAppend {
-    /// The request, without the entries that cannot be validated yet.
+    /// The request, without the entries that are committed here or cannot be validated yet.
     pub request: AppendEntriesRequest<TypeConfig>,
     /// Whether entries were cut off, because this node must execute more before it can validate them.
     pub is_partial: bool,
-}
-
-impl ValidatedAppend {
-    /// Returns the id of the last log entry that matches the leader's, once Raft accepts the request.
-    pub fn reaches(&self) -> Option<LogId<u64>> {
-        let last = self.request.entries.last().map(|entry| entry.log_id);
-        last.or(self.request.prev_log_id)
-    }
+    /// The id of the sender's last entry that this node has, once Raft accepts the request.
+    pub reaches: Option<LogId>,
 }
 
 impl Guard {
@@ -84,13 +77,13 @@ impl Guard {
         self.applied.load(Ordering::Acquire)
     }
 
-    /// Records that Raft has accepted a request with this commit id.
-    pub fn saw_commit(&self, commit: Option<LogId<u64>>) {
+    /// Records that Raft has committed this entry.
+    pub fn saw_commit(&self, commit: Option<LogId>) {
         self.passed_commit
             .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
     }
 
-    fn check_vote(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+    fn check_vote(&self, sender: u64, vote: &Vote) -> Result<(), HandleError> {
         let named = vote.leader_id.node_id;
         if named != sender {
             return Err(HandleError::OtherCandidate { sender, named });
@@ -109,7 +102,7 @@ impl Guard {
 
     /// Checks that `vote` names the sender as an elected leader, and that the sender is not being refused
     /// because of its earlier messages.
-    pub fn check_leader(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+    pub fn check_leader(&self, sender: u64, vote: &Vote) -> Result<(), HandleError> {
         self.check_vote(sender, vote)?;
         if !vote.committed {
             return Err(HandleError::Malformed(
@@ -120,8 +113,8 @@ impl Guard {
     }
 
     /// Decodes and validates a vote request.
-    pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest<u64>, HandleError> {
-        let request: VoteRequest<u64> = parse(body)?;
+    pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest, HandleError> {
+        let request: VoteRequest = parse(body)?;
         self.check_vote(sender, &request.vote)?;
         // Given a vote that is marked as committed, Raft would follow the sender without an election.
         if request.vote.committed {
@@ -152,7 +145,7 @@ impl Guard {
     ///
     /// One sender's snapshots are handled one at a time, because each fetch may hold a large response in
     /// memory. Different senders do not wait for each other.
-    pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
+    pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId, HandleError> {
         let sender = message.vote.leader_id;
         let _turn = self.fetching.take(sender.node_id).await;
         let (height, header) = (message.pointer.height, message.pointer.header);
@@ -172,23 +165,28 @@ impl Guard {
 
     /// Checks that it is safe to install a snapshot that ends at `last`. Raft lets a snapshot replace any
     /// entry, so the snapshot must obey the same rules as an `AppendEntries` request.
-    pub fn check_snapshot(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
-        let is_ignored = Some(last) <= self.committed_id()? || self.is_outdated(vote)?;
+    ///
+    /// Returns whether the snapshot is new. Raft must not see an old one: it would take `last` for an entry
+    /// of its log, and might try to apply entries that it lacks.
+    pub fn check_snapshot(&self, last: LogId, vote: &Vote) -> Result<bool, HandleError> {
+        if Some(last) <= self.committed_id()? || self.is_outdated(vote)? {
+            return Ok(false);
+        }
         let replaces = last.index <= self.known_committed()?
             || self.held(last.index)?.is_some_and(|held| held.log_id != last);
-        if replaces && !is_ignored {
-            return self.check_replaceable(last.index, vote);
+        if replaces {
+            self.check_replaceable(last.index, vote)?;
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Returns whether this node has stored a later vote than `vote`.
-    fn is_outdated(&self, vote: &Vote<u64>) -> Result<bool, HandleError> {
+    fn is_outdated(&self, vote: &Vote) -> Result<bool, HandleError> {
         Ok(self.own_vote()?.is_some_and(|own| own > *vote))
     }
 
     /// The vote that this node has stored.
-    pub fn own_vote(&self) -> Result<Option<Vote<u64>>, HandleError> {
+    pub fn own_vote(&self) -> Result<Option<Vote>, HandleError> {
         self.log.vote()?.map(|bytes| parse(&bytes)).transpose()
     }
 
@@ -230,12 +228,32 @@ impl Guard {
                 // committed entries. If its vote has changed, ignore the sender's commit id.
                 let is_current = self.own_vote()? == own;
                 request.leader_commit = self.committed(&request)?.filter(|_| is_current);
+                let reaches = request.last_log_id();
+                self.skip_committed(&mut request)?;
                 Ok(ValidatedAppend {
                     request,
                     is_partial: is_cut,
+                    reaches,
                 })
             }
         }
+    }
+
+    /// Makes a request that begins among the committed entries begin after the last of them. openraft accepts
+    /// any id at a committed index, and would wait forever for an invented entry to reach the disk.
+    fn skip_committed(&self, request: &mut AppendEntriesRequest<TypeConfig>) -> Result<(), HandleError> {
+        if request.last_log_id().is_some()
+            && let Some(committed) = self.committed_id()?
+            && request
+                .prev_log_id
+                .is_none_or(|previous| previous.index <= committed.index)
+        {
+            request.prev_log_id = Some(committed);
+            request
+                .entries
+                .retain(|entry| entry.log_id.index > committed.index);
+        }
+        Ok(())
     }
 
     /// Returns whether a refused block proposal has merely arrived too early.
@@ -249,17 +267,22 @@ impl Guard {
 
     /// Returns the leader's commit id, limited to entries that the request or the log really contains.
     /// openraft accepts any commit id, stores it, and stops when it cannot apply the missing entries.
-    fn committed(
-        &self,
-        request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<Option<LogId<u64>>, HandleError> {
-        let last = request.entries.last().map(|entry| entry.log_id);
-        let Some((claimed, reach)) = request.leader_commit.zip(last.or(request.prev_log_id)) else {
+    fn committed(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<Option<LogId>, HandleError> {
+        let Some((claimed, reach)) = request.leader_commit.zip(request.last_log_id()) else {
             return Ok(None);
         };
-        if claimed.index.min(reach.index) <= self.known_committed()? {
+        let known = self.known_committed()?;
+        if claimed.index.min(reach.index) <= known {
             // The commit index is not new, so drop the id. If the id had a later term, openraft would move
             // its commit index backwards, and stop.
+            return Ok(None);
+        }
+        if let Some(previous) = request.prev_log_id.filter(|previous| previous.index > known)
+            && self
+                .held(previous.index)?
+                .is_none_or(|held| held.log_id != previous)
+        {
+            // Raft will report a conflict, but would still keep the commit id for later.
             return Ok(None);
         }
         if claimed.index > reach.index {
@@ -279,7 +302,7 @@ impl Guard {
     }
 
     /// Reads the log entry at `index`.
-    fn held(&self, index: u64) -> Result<Option<Entry<TypeConfig>>, HandleError> {
+    fn held(&self, index: u64) -> Result<Option<Entry>, HandleError> {
         let held = self.log.entries(index..index.saturating_add(1))?;
         held.first().map(|(_, bytes)| parse(bytes)).transpose()
     }
@@ -299,12 +322,12 @@ impl Guard {
             .max(self.passed_commit.load(Ordering::Acquire)))
     }
 
-    fn noted_commit(&self) -> Result<Option<LogId<u64>>, HandleError> {
+    fn noted_commit(&self) -> Result<Option<LogId>, HandleError> {
         self.log.committed()?.map_or(Ok(None), |bytes| parse(&bytes))
     }
 
     /// Id of the last entry that is known to be committed.
-    fn committed_id(&self) -> Result<Option<LogId<u64>>, HandleError> {
+    fn committed_id(&self) -> Result<Option<LogId>, HandleError> {
         let index = self.known_committed()?;
         if let Some(noted) = self.noted_commit()?.filter(|noted| noted.index >= index) {
             return Ok(Some(noted));

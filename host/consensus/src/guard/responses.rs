@@ -3,9 +3,8 @@
 //! leader without an election.
 
 use crate::guard::terms::highest_term;
-use crate::storage::types::TypeConfig;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
-use openraft::{LogId, Vote};
+use crate::storage::types::{AppendEntriesResponse, LogId, TypeConfig, Vote};
+use openraft::raft::AppendEntriesRequest;
 
 /// A response that no honest node sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -32,11 +31,7 @@ const SOMEBODY_ELSE: u64 = u64::MAX;
 /// that a malicious node has made up, even a vote for this node. This node must still adopt the vote's term,
 /// or the two honest nodes could never elect each other. So the term is kept, but the vote is rewritten so
 /// that it makes nobody a leader.
-pub(crate) fn checked_vote(
-    asked: &Vote<u64>,
-    found: Vote<u64>,
-    clock_nano: i64,
-) -> Result<Vote<u64>, InvalidResponse> {
+pub(crate) fn checked_vote(asked: &Vote, found: Vote, clock_nano: i64) -> Result<Vote, InvalidResponse> {
     let (asked_id, found_id) = (asked.leader_id, found.leader_id);
     if found_id.term > highest_term(asked_id.term, clock_nano) {
         return Err(InvalidResponse::Term {
@@ -62,13 +57,13 @@ pub(crate) fn checked_vote(
 /// vote.
 pub(crate) fn checked_append(
     sent: &AppendEntriesRequest<TypeConfig>,
-    answer: AppendEntriesResponse<u64>,
+    answer: AppendEntriesResponse,
     clock_nano: i64,
-) -> Result<AppendEntriesResponse<u64>, InvalidResponse> {
+) -> Result<AppendEntriesResponse, InvalidResponse> {
     match answer {
         AppendEntriesResponse::Success => Ok(answer),
         AppendEntriesResponse::PartialSuccess(reached) => {
-            let holds = |id: &LogId<u64>| sent.entries.iter().any(|entry| entry.log_id == *id);
+            let holds = |id: &LogId| sent.entries.iter().any(|entry| entry.log_id == *id);
             // If entries were sent, openraft needs a log id to continue from.
             let none_is_enough = reached.is_some() || sent.entries.is_empty();
             if none_is_enough && (reached == sent.prev_log_id || reached.as_ref().is_some_and(holds)) {
@@ -88,14 +83,14 @@ pub(crate) fn checked_append(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use openraft::{CommittedLeaderId, Entry, EntryPayload};
+    use crate::storage::types::{Entry, EntryPayload, LeaderId};
 
     const ME: u64 = 1;
     const OTHER: u64 = 2;
     const CLOCK: i64 = 1_800_000_000_000_000_000;
 
-    fn id(term: u64, index: u64) -> LogId<u64> {
-        LogId::new(CommittedLeaderId::new(term, ME), index)
+    fn id(term: u64, index: u64) -> LogId {
+        LogId::new(LeaderId { term, node_id: ME }, index)
     }
 
     /// Entries 5 and 6 after entry 4.
@@ -114,7 +109,7 @@ mod tests {
 
     fn check_append(
         sent: &AppendEntriesRequest<TypeConfig>,
-        answer: AppendEntriesResponse<u64>,
+        answer: AppendEntriesResponse,
     ) -> Result<(), InvalidResponse> {
         checked_append(sent, answer, CLOCK).map(drop)
     }

@@ -1,6 +1,19 @@
 //! Errors of the Raft node.
 
 use e2l_store::StoreError;
+use postcard::{DeserializerError, SerializerError, UnexpectedEnd};
+use std::convert::Infallible;
+
+/// Why a message or a record of the Raft log cannot be encoded or decoded.
+#[derive(Debug, thiserror::Error)]
+pub enum EncodingError {
+    /// The value has no encoding.
+    #[error(transparent)]
+    Encode(#[from] SerializerError<Infallible, Infallible>),
+    /// The bytes are not exactly one value of the expected type.
+    #[error(transparent)]
+    Decode(#[from] DeserializerError<UnexpectedEnd, Infallible>),
+}
 
 /// Why ordering cannot be started or used.
 #[derive(Debug, thiserror::Error)]
@@ -15,7 +28,7 @@ pub enum ConsensusError {
     #[error(
         "a record of the Raft log cannot be read or written: {0}; replace this peer with `e2l peer replace`"
     )]
-    Record(#[from] postcard::Error),
+    Record(#[from] EncodingError),
     /// Raft does not start.
     #[error("ordering does not start: {0}")]
     Start(String),

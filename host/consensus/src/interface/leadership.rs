@@ -1,6 +1,6 @@
 //! A node's view of who the leader is.
 
-use openraft::{ServerState, Vote};
+use openraft::ServerState;
 use std::cmp::Ordering;
 use std::fmt;
 
@@ -66,10 +66,10 @@ impl Leadership {
         self.role == RaftRole::Leader
     }
 
-    /// Returns whether this node's leadership under `vote` has ended. `self` may be older than `vote`, so an
-    /// earlier term or the role of candidate does not mean that the leadership has ended.
-    pub(crate) fn has_ended(&self, vote: &Vote<u64>) -> bool {
-        match self.term.cmp(&vote.leader_id.term) {
+    /// Returns whether this node's leadership in `term` has ended. `self` may be older than that leadership,
+    /// so an earlier term or the role of candidate does not mean that it has ended.
+    pub(crate) fn has_ended(&self, term: u64) -> bool {
+        match self.term.cmp(&term) {
             Ordering::Less => false,
             Ordering::Equal => matches!(self.role, RaftRole::Follower | RaftRole::Learner),
             Ordering::Greater => true,

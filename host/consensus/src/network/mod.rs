@@ -1,23 +1,25 @@
 //! Implements openraft's network on [`Transport`].
 //!
-//! openraft 0.9 sends one message at a time to each follower, and no heartbeat while a message is in flight.
-//! A follower would time out while a large block crosses a slow link. So this module sends heartbeats
-//! concurrently with every slow call.
+//! openraft's own heartbeats name a log entry, so a follower handles them only after the entries that it is
+//! validating or writing, and could time out meanwhile. So this module sends heartbeats that name no entry
+//! concurrently with every slow call. It also sets each call's timeout: openraft's are only advice.
 
 pub(crate) mod window;
 
 use crate::guard::responses::{InvalidResponse, checked_append, checked_vote};
 use crate::interface::application::Application;
+use crate::interface::error::EncodingError;
 use crate::interface::leadership::Leadership;
 use crate::interface::transport::{MessageKind, Transport, TransportError};
 use crate::network::window::Window;
-use crate::storage::types::{SnapshotMessage, TypeConfig, decode, encode, encode_append, entry_size};
-use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+use crate::storage::types::{
+    AppendEntriesResponse, LogId, Pointer, Snapshot, SnapshotMessage, TypeConfig, Vote, VoteRequest, decode,
+    encode, encode_append, entry_size,
 };
-use openraft::{EmptyNode, LogId, OptionalSend, Snapshot, Vote};
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, RaftNetworkV2};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, VoteResponse};
+use openraft::{EmptyNode, OptionalSend};
 use serde::de::DeserializeOwned;
 use std::future::Future;
 use std::sync::Arc;
@@ -32,8 +34,9 @@ const MIN_BANDWIDTH: u64 = 32 << 10;
 /// How long a follower may take to fetch and execute the blocks up to a snapshot. After a timeout the leader
 /// sends the snapshot again, and the follower continues where it stopped.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
-/// Backoff in milliseconds after a node was unreachable or refused a message. The last value repeats.
-const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
+/// Backoff in milliseconds after a node was unreachable or refused a message. The last value repeats. The
+/// first is short, because openraft also waits that long whenever a follower cannot take an entry yet.
+const PAUSES: [u64; 6] = [5, 100, 100, 200, 400, 1000];
 
 /// Before a leader sends more bytes of entries than this, it checks that the follower needs them. Sending
 /// this much takes a second at [`MIN_BANDWIDTH`].
@@ -68,7 +71,7 @@ pub struct Connection {
     window: Window,
     /// The last entry that was new to the follower and that it accepted. The follower cannot have the entries
     /// after it, so they are sent without calling [`Self::probe`].
-    appended: Option<LogId<u64>>,
+    appended: Option<LogId>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -91,14 +94,14 @@ enum CallError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     #[error("a message cannot be encoded, or its answer decoded: {0}")]
-    Form(#[from] postcard::Error),
+    Form(#[from] EncodingError),
     #[error("the response is invalid: {0}")]
     Invalid(#[from] InvalidResponse),
     #[error("this node does not lead any more")]
     LeadsNoMore,
 }
 
-impl<E: std::error::Error> From<CallError> for RPCError<u64, EmptyNode, E> {
+impl From<CallError> for RPCError<TypeConfig> {
     fn from(error: CallError) -> Self {
         Self::Unreachable(Unreachable::new(&error))
     }
@@ -108,10 +111,10 @@ impl<E: std::error::Error> From<CallError> for RPCError<u64, EmptyNode, E> {
 enum CallOutcome<A> {
     Answered(A),
     /// The other node has voted in a later term.
-    Outvoted(Vote<u64>),
+    Outvoted(Vote),
 }
 
-type RpcResult<T> = Result<T, RPCError<u64, EmptyNode, RaftError<u64>>>;
+type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
 impl Connection {
     fn clock_nano(&self) -> i64 {
@@ -128,7 +131,7 @@ impl Connection {
     async fn call<A: DeserializeOwned>(
         &self,
         kind: MessageKind,
-        request: Result<Vec<u8>, postcard::Error>,
+        request: Result<Vec<u8>, EncodingError>,
         timeout: impl FnOnce(usize) -> Duration,
     ) -> Result<A, CallError> {
         let body = request?;
@@ -141,7 +144,7 @@ impl Connection {
     async fn append(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<AppendEntriesResponse<u64>, CallError> {
+    ) -> Result<AppendEntriesResponse, CallError> {
         let answer = self.call(MessageKind::AppendEntries, encode_append(request), |bytes| {
             self.timeout(bytes)
         });
@@ -149,7 +152,7 @@ impl Connection {
     }
 
     /// Sends one heartbeat as the leader of `vote`.
-    async fn heartbeat(&self, vote: Vote<u64>) -> Result<AppendEntriesResponse<u64>, CallError> {
+    async fn heartbeat(&self, vote: Vote) -> Result<AppendEntriesResponse, CallError> {
         self.append(&AppendEntriesRequest {
             vote,
             prev_log_id: None,
@@ -161,7 +164,7 @@ impl Connection {
 
     /// Sends heartbeats as the leader of `vote` until the follower reports a later vote. Returns the later
     /// vote.
-    async fn heartbeats(&self, vote: Vote<u64>) -> Vote<u64> {
+    async fn heartbeats(&self, vote: Vote) -> Vote {
         let every = self.network.heartbeat;
         let mut ticks = interval_at(Instant::now() + every, every);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -175,16 +178,18 @@ impl Connection {
     }
 
     /// Waits until this node no longer leads under `vote`. openraft may still have messages in flight then.
-    async fn end_of_lead(&self, vote: Vote<u64>) {
+    async fn end_of_lead(&self, vote: Vote) {
         let mut leadership = self.network.leadership.clone();
         // A closed channel also means that the leadership has ended.
-        let _ = leadership.wait_for(|now| now.has_ended(&vote)).await;
+        let _ = leadership
+            .wait_for(|now| now.has_ended(vote.leader_id.term))
+            .await;
     }
 
     /// Awaits `call` while sending heartbeats to the same follower.
     async fn beside_heartbeats<A>(
         &self,
-        vote: Vote<u64>,
+        vote: Vote,
         call: impl Future<Output = Result<A, CallError>>,
     ) -> Result<CallOutcome<A>, CallError> {
         tokio::select! {
@@ -207,7 +212,7 @@ impl Connection {
     async fn probe(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<Option<AppendEntriesResponse<u64>>, CallError> {
+    ) -> Result<Option<AppendEntriesResponse>, CallError> {
         let after = |prev_log_id| AppendEntriesRequest {
             prev_log_id,
             entries: Vec::new(),
@@ -218,7 +223,7 @@ impl Connection {
         let executed = self.network.application.executed_index(self.target);
         let mut ids = request.entries.iter().map(|entry| entry.log_id);
         let last = ids.rfind(|id| Some(id.index) <= executed);
-        if last.is_some() && self.append(&after(last)).await?.is_success() {
+        if last.is_some() && self.append(&after(last)).await? == AppendEntriesResponse::Success {
             return Ok(Some(AppendEntriesResponse::PartialSuccess(last)));
         }
         let answer = self.append(&after(request.prev_log_id)).await?;
@@ -228,7 +233,7 @@ impl Connection {
     async fn append_beside_heartbeats(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<AppendEntriesResponse<u64>, CallError> {
+    ) -> Result<AppendEntriesResponse, CallError> {
         let call = async {
             if self.needs_heartbeat
                 && !request.entries.is_empty()
@@ -257,7 +262,7 @@ fn is_large(request: &AppendEntriesRequest<TypeConfig>) -> bool {
 
 /// Returns how many of the sent entries the follower accepted. `None` if the follower reports a log conflict
 /// or a later vote.
-fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse<u64>) -> Option<usize> {
+fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse) -> Option<usize> {
     match answer {
         AppendEntriesResponse::Success => Some(sent.entries.len()),
         AppendEntriesResponse::PartialSuccess(reached) => {
@@ -271,41 +276,57 @@ fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse
     }
 }
 
-impl RaftNetwork<TypeConfig> for Connection {
+/// Converts the validated response to `sent` into openraft's form.
+fn append_result(
+    sent: &AppendEntriesRequest<TypeConfig>,
+    answer: AppendEntriesResponse,
+) -> Result<AppendResult<TypeConfig>, CallError> {
+    Ok(match answer {
+        AppendEntriesResponse::Success => Ok(sent.last_log_id()),
+        AppendEntriesResponse::PartialSuccess(reached) => Ok(reached),
+        AppendEntriesResponse::Conflict => Err(AppendError::Conflict {
+            log_id: sent.prev_log_id.ok_or(InvalidResponse::NoConflict)?,
+            hint: None,
+        }),
+        AppendEntriesResponse::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
+    })
+}
+
+impl RaftNetworkV2<TypeConfig> for Connection {
+    type SnapshotData = Pointer;
+
     async fn append_entries(
         &mut self,
         mut rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
-    ) -> RpcResult<AppendEntriesResponse<u64>> {
-        let is_cut = rpc.entries.len() > self.window.entries();
+    ) -> RpcResult<AppendResult<TypeConfig>> {
         rpc.entries.truncate(self.window.entries());
         let answer = self.append_beside_heartbeats(&rpc).await;
         let is_refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
         self.needs_heartbeat = is_refused || (self.needs_heartbeat && answer.is_err());
-        let Some(last) = rpc.entries.last() else {
-            return Ok(answer?);
-        };
         let taken = answer.as_ref().ok().and_then(|answer| taken(&rpc, answer));
-        if let Some(taken) = taken {
+        if let Some(taken) = taken
+            && !rpc.entries.is_empty()
+        {
             self.window.note(taken, rpc.entries.len());
             // `probe` never returns `Success`, so that answer means the entries were sent.
-            let was_needed = is_large(&rpc) && answer.as_ref().is_ok_and(AppendEntriesResponse::is_success);
+            let was_needed = is_large(&rpc) && matches!(answer, Ok(AppendEntriesResponse::Success));
             if was_needed || self.continues(&rpc) {
                 let last_taken = rpc.entries.iter().take(taken).next_back();
                 self.appended = last_taken.map(|entry| entry.log_id).or(self.appended);
             }
         }
-        match answer? {
-            AppendEntriesResponse::Success if is_cut => {
-                Ok(AppendEntriesResponse::PartialSuccess(Some(last.log_id)))
-            }
-            answer => Ok(answer),
-        }
+        Ok(append_result(&rpc, answer?)?)
     }
 
-    async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {
-        let mut answer: VoteResponse<u64> = self
-            .call(MessageKind::Vote, encode(&rpc), |_| RESPONSE_TIMEOUT)
+    async fn vote(
+        &mut self,
+        rpc: openraft::raft::VoteRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> RpcResult<VoteResponse<TypeConfig>> {
+        let request = encode(&VoteRequest::new(rpc.vote, rpc.last_log_id));
+        let mut answer: VoteResponse<TypeConfig> = self
+            .call(MessageKind::Vote, request, |_| RESPONSE_TIMEOUT)
             .await?;
         answer.vote = checked_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote > rpc.vote {
@@ -318,18 +339,18 @@ impl RaftNetwork<TypeConfig> for Connection {
 
     async fn full_snapshot(
         &mut self,
-        vote: Vote<u64>,
-        snapshot: Snapshot<TypeConfig>,
+        vote: Vote,
+        snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<TypeConfig, Fatal<u64>>> {
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let message = SnapshotMessage {
             vote,
-            pointer: *snapshot.snapshot,
+            pointer: snapshot.snapshot,
         };
         let call = async {
             let answer = self.call(MessageKind::Snapshot, encode(&message), |_| SNAPSHOT_TIMEOUT);
-            let mut answer: SnapshotResponse<u64> = answer.await?;
+            let mut answer: SnapshotResponse<TypeConfig> = answer.await?;
             answer.vote = checked_vote(&vote, answer.vote, self.clock_nano())?;
 
             Ok(answer)
@@ -344,9 +365,9 @@ impl RaftNetwork<TypeConfig> for Connection {
         }
     }
 
-    fn backoff(&self) -> Backoff {
+    fn backoff(&self) -> Option<Backoff> {
         let last = PAUSES[PAUSES.len() - 1];
         let pauses = PAUSES.into_iter().chain(std::iter::repeat(last));
-        Backoff::new(pauses.map(Duration::from_millis))
+        Some(Backoff::new(pauses.map(Duration::from_millis)))
     }
 }

@@ -1,21 +1,27 @@
 //! Starts elections, with Raft's pre-vote extension.
 //!
-//! In openraft 0.9 a node stands for election as soon as it hears no leader. Its higher term then deposes a
-//! leader that all other nodes still hear. So openraft's own elections are off. A node first holds a pre-vote
-//! (a *poll* in the code): it asks the others whether they would vote for it, which changes no state. It
-//! stands for election only if a majority would.
+//! A node that stood for election as soon as it heard no leader would depose a leader that all other nodes
+//! still hear. So a node first holds a pre-vote (a *poll* in the code): it asks the others whether they would
+//! vote for it, which changes no state. It stands for election only if a majority would.
+//!
+//! openraft's own elections are off, because they cannot hold back a node that is unfit to lead. The leader's
+//! lease is kept here too: see [`request_vote`].
 
 use crate::interface::application::Application;
 use crate::interface::scheduler::Scheduler;
 use crate::interface::transport::{MessageKind, Transport};
 use crate::node::election_timer::ElectionTimer;
-use crate::storage::state_machine::snapshot;
-use crate::storage::types::{NOBODY, Pointer, PreVote, TypeConfig, decode, encode, log_id, membership};
+use crate::storage::state_machine::{Raft, snapshot};
+use crate::storage::types::{
+    LeaderId, LogId, NOBODY, Pointer, PreVote, TypeConfig, Vote, VoteRequest, decode, encode, log_id,
+    membership,
+};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
-use openraft::error::{Fatal, RaftError};
-use openraft::raft::VoteRequest;
-use openraft::{Raft, ServerState, Vote};
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{Fatal, RaftError};
+use openraft::raft::VoteResponse;
+use openraft::{Instant as _, ServerState};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,6 +47,41 @@ const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
 /// How long a leader waits for a majority's acknowledgement before it starts another election.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The lease that openraft is given, in milliseconds: ten years. It rejects proposals whenever a majority's
+/// last acknowledgement is older than its lease, which on a slow link would be always.
+pub(crate) const ENDLESS_LEASE_MS: u64 = 10 * 365 * 24 * 3600 * 1000;
+
+/// Passes a vote request to Raft, regardless of its [endless lease](ENDLESS_LEASE_MS). The caller decides
+/// whether the leader may be replaced. Raft still denies the vote if it has just found a new leader.
+pub(crate) async fn request_vote(
+    raft: &Raft,
+    request: VoteRequest,
+) -> Result<VoteResponse<TypeConfig>, RaftError<TypeConfig>> {
+    let current = raft.server_metrics().borrow_watched().vote;
+    let request = openraft::raft::VoteRequest {
+        vote: request.vote,
+        last_log_id: request.last_log_id,
+        leadership_transfer_from: Some(current),
+    };
+    raft.vote(request).await
+}
+
+/// Asks Raft to step down as leader of `term`. Fails only if Raft has stopped.
+///
+/// openraft cannot step down on command, but grants a vote to any candidate whose log is at least as long as
+/// its own. So this requests a vote for an invented candidate with the longest possible log.
+pub(crate) async fn step_down(raft: &Raft, term: u64) -> Result<(), RaftError<TypeConfig>> {
+    let longest = LogId::new(
+        LeaderId {
+            term: u64::MAX,
+            node_id: NOBODY,
+        },
+        u64::MAX,
+    );
+    let request = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), Some(longest));
+    request_vote(raft, request).await.map(drop)
+}
 
 /// A node's election state: when it last heard its leader, and whether it may stand for election.
 pub(crate) struct Elections {
@@ -143,7 +184,7 @@ pub(crate) struct Candidate {
     /// Whether the group is new and this node is designated to start its first election at once. The other
     /// nodes wait for their election timeout.
     pub is_first: bool,
-    pub raft: Raft<TypeConfig>,
+    pub raft: Raft,
     pub elections: Arc<Elections>,
     pub transport: Arc<dyn Transport>,
     pub application: Arc<dyn Application>,
@@ -163,15 +204,15 @@ impl Candidate {
         }
         loop {
             self.elections.due().await;
-            let metrics = self.raft.metrics().borrow().clone();
+            let metrics = self.raft.metrics().borrow_watched().clone();
             if metrics.running_state.is_err() {
                 return;
             }
             let leads = metrics.state == ServerState::Leader;
             let silence = metrics
-                .millis_since_quorum_ack
-                .map_or(Duration::MAX, Duration::from_millis);
-            if leads && stood.elapsed().min(silence) < QUORUM_TIMEOUT {
+                .last_quorum_acked
+                .map_or(Duration::MAX, |acked| acked.elapsed());
+            if leads && (self.voters.len() == 1 || stood.elapsed().min(silence) < QUORUM_TIMEOUT) {
                 self.elections.heard_leader();
                 continue;
             }
@@ -207,36 +248,39 @@ impl Candidate {
                 stood = Instant::now();
                 // If this node still leads but has lost its followers, it needs a new term: after an
                 // unacceptable entry, followers may refuse a leader for the rest of its term.
-                let has_failed = leads && self.leave(metrics.current_term).await.is_err();
-                if has_failed || self.raft.trigger().elect().await.is_err() {
+                let has_failed = leads && step_down(&self.raft, metrics.current_term).await.is_err();
+                if has_failed || self.raft.trigger().elect(false).await.is_err() {
                     return;
                 }
             }
         }
     }
 
-    /// Steps down as leader of `term`. Fails only if Raft has stopped.
-    async fn leave(&self, term: u64) -> Result<(), RaftError<u64>> {
-        let last = self.raft.data_metrics().borrow().last_log;
-        let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
-        self.raft.vote(later).await.map(drop)
-    }
-
     /// Returns whether the log ends before the newest block's entry. If this node became leader with such a
     /// log, its block proposals would be ignored.
     fn lacks_newest_block(&self) -> bool {
         let block = self.application.newest_block();
-        block.height > 0 && self.raft.data_metrics().borrow().last_log < Some(log_id(&block.ordered))
+        block.height > 0 && self.raft.data_metrics().borrow_watched().last_log < Some(log_id(&block.ordered))
     }
 
     /// Installs a snapshot of this node's own newest block, so that the log continues after that block.
     /// Needed when the node has fetched blocks from other peers and no leader will send it their entries.
-    async fn install_newest_block(&self) -> Result<(), Fatal<u64>> {
+    async fn install_newest_block(&self) -> Result<(), Fatal<TypeConfig>> {
         let _turn = self.appending.lock().await;
         let block = self.application.newest_block();
+        // After a lying leader, other entries may be committed at the block's index. openraft would panic.
+        let committed = self.raft.data_metrics().borrow_watched().local_committed;
+        if committed.is_some_and(|committed| block.ordered.index <= committed.index) {
+            return Ok(());
+        }
         // openraft accepts snapshots only from a leader, so invent a leader. Its term is above the block's
         // term, so that terms in the log never decrease.
-        let term = self.raft.metrics().borrow().current_term.max(block.ordered.term);
+        let term = self
+            .raft
+            .metrics()
+            .borrow_watched()
+            .current_term
+            .max(block.ordered.term);
         let vote = Vote::new_committed(term.saturating_add(1), NOBODY);
         let pointer = Pointer {
             height: block.height,
@@ -252,7 +296,7 @@ impl Candidate {
 
     /// Runs a pre-vote, and returns whether a majority would vote for this node.
     async fn ask(&self) -> bool {
-        let last = self.raft.data_metrics().borrow().last_log;
+        let last = self.raft.data_metrics().borrow_watched().last_log;
         let Ok(poll) = encode(&PreVote { last }) else {
             return false;
         };

@@ -4,11 +4,13 @@ use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
 use crate::interface::scheduler::run_blocking;
 use crate::interface::transport::MessageKind;
+use crate::node::elections::request_vote;
 use crate::storage::state_machine::snapshot;
-use crate::storage::types::{TypeConfig, decode, encode, membership};
+use crate::storage::types::{AppendEntriesResponse, TypeConfig, Vote, decode, encode, membership};
 use bytes::Bytes;
-use openraft::Vote;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
+use openraft::Instant as _;
+use openraft::async_runtime::WatchReceiver;
+use openraft::raft::{AppendEntriesRequest, AppendError, SnapshotResponse, VoteResponse};
 use std::fmt;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
@@ -50,7 +52,7 @@ impl RaftNode {
             MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
             MessageKind::Poll => {
                 let poll = self.guard.poll(authenticated, &body)?;
-                encode(&(!self.is_led() && poll.last >= self.raft.data_metrics().borrow().last_log))
+                encode(&(!self.is_led() && poll.last >= self.raft.data_metrics().borrow_watched().last_log))
             }
             MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
         };
@@ -58,20 +60,20 @@ impl RaftNode {
     }
 
     /// Validates a vote request and passes it to Raft.
-    async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
+    async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<TypeConfig>, HandleError> {
         let turn = self.queueing.take(sender).await;
         let (request, raft) = (self.guard.vote(sender, body)?, self.raft.clone());
         // An honest candidate asks for votes only after a majority has told it that they hear no leader. So
         // while the group has a working leader, deny the vote: it would only depose that leader.
         if self.is_led() {
-            let vote = raft.server_metrics().borrow().vote;
+            let vote = raft.server_metrics().borrow_watched().vote;
             return Ok(VoteResponse::new(
                 vote,
-                raft.data_metrics().borrow().last_log,
+                raft.data_metrics().borrow_watched().last_log,
                 false,
             ));
         }
-        let answer = holding_lock(turn, async move { raft.vote(request).await }).await?;
+        let answer = holding_lock(turn, async move { request_vote(&raft, request).await }).await?;
         if answer.vote_granted {
             self.elections.voted();
         }
@@ -85,7 +87,7 @@ impl RaftNode {
         sender: u64,
         body: Bytes,
         is_bare: bool,
-    ) -> Result<AppendEntriesResponse<u64>, HandleError> {
+    ) -> Result<AppendEntriesResponse, HandleError> {
         let is_small = body.len() <= INLINE_BYTES;
         let turn = match is_bare {
             true => self.queueing.take(sender).await,
@@ -102,29 +104,32 @@ impl RaftNode {
             true => judge()?,
             false => run_blocking(&*self.scheduler, judge).await.map_err(stopped)??,
         };
-        let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
+        let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches);
         self.heard(&vote);
         let (raft, guard) = (self.raft.clone(), self.guard.clone());
         let appended = holding_lock(turn, async move {
             let commit = judged.request.leader_commit;
             let answer = raft.append_entries(judged.request).await;
-            if matches!(answer, Ok(AppendEntriesResponse::Success)) {
+            if matches!(answer, Ok(Ok(_))) {
                 guard.saw_commit(commit);
             }
             answer
         });
-        let answer = appended.await?;
-        if partial && answer == AppendEntriesResponse::Success {
-            // The leader resends the rest at once, so allow time to execute the preceding entries.
-            tokio::time::sleep(RESEND_DELAY).await;
-            return Ok(AppendEntriesResponse::PartialSuccess(reaches));
-        }
-        Ok(answer)
+        Ok(match appended.await? {
+            Ok(_) if partial => {
+                // The leader resends the rest at once, so allow time to execute the preceding entries.
+                tokio::time::sleep(RESEND_DELAY).await;
+                AppendEntriesResponse::PartialSuccess(reaches)
+            }
+            Ok(_) => AppendEntriesResponse::Success,
+            Err(AppendError::Conflict { .. }) => AppendEntriesResponse::Conflict,
+            Err(AppendError::HigherVote(later)) => AppendEntriesResponse::HigherVote(later),
+        })
     }
 
     /// Validates a snapshot and passes it to Raft. Installing a snapshot changes the log, so it takes the
     /// same lock as appending.
-    async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
+    async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<TypeConfig>, HandleError> {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
@@ -135,7 +140,11 @@ impl RaftNode {
         }
         let turn = self.appending.clone().lock_owned().await;
         self.follow(sender, message.vote).await?;
-        self.guard.check_snapshot(last, &message.vote)?;
+        if !self.guard.check_snapshot(last, &message.vote)? {
+            return Ok(SnapshotResponse::new(
+                self.guard.own_vote()?.unwrap_or(message.vote),
+            ));
+        }
         let (raft, snapshot) = (
             self.raft.clone(),
             snapshot(message.pointer, last, membership(&self.voters)),
@@ -151,35 +160,38 @@ impl RaftNode {
     /// Otherwise this node could win a term between its own and the sender's, and change its log after the
     /// validation. The message could then make terms in the log decrease, or move the commit index backwards,
     /// and openraft would panic.
-    async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
-        let own = self.guard.own_vote()?.unwrap_or_default();
-        if vote <= own {
-            return Ok(());
+    ///
+    /// Also tells the guard what Raft has committed, which a deposed leader may not have stored yet.
+    async fn follow(&self, sender: u64, vote: Vote) -> Result<(), HandleError> {
+        if self.guard.own_vote()? < Some(vote) {
+            self.guard.check_leader(sender, &vote)?;
+            let heartbeat = AppendEntriesRequest {
+                vote,
+                prev_log_id: None,
+                entries: Vec::new(),
+                leader_commit: None,
+            };
+            let (turn, raft) = (self.queueing.take(sender).await, self.raft.clone());
+            // If Raft has an even later vote by now, it says so in its response to the message itself.
+            let _ = holding_lock(turn, async move { raft.append_entries(heartbeat).await }).await?;
         }
-        self.guard.check_leader(sender, &vote)?;
-        let heartbeat = AppendEntriesRequest {
-            vote,
-            prev_log_id: None,
-            entries: Vec::new(),
-            leader_commit: None,
-        };
-        let (turn, raft) = (self.queueing.take(sender).await, self.raft.clone());
-        let answer = holding_lock(turn, async move { raft.append_entries(heartbeat).await });
-        answer.await.map(drop)
+        self.guard
+            .saw_commit(self.raft.data_metrics().borrow_watched().local_committed);
+        Ok(())
     }
 
     /// Returns whether the group has a working leader. Either this node leads and a majority has acknowledged
     /// it recently, or this node has recently heard a leader. A leader without followers does not count,
     /// because it must not block an election.
     fn is_led(&self) -> bool {
-        let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
-        let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
+        let followed = self.raft.data_metrics().borrow_watched().last_quorum_acked;
+        let is_followed = followed.is_some_and(|acked| acked.elapsed() <= self.lease);
         (self.leadership.borrow().is_leader() && is_followed) || self.elections.hears_leader()
     }
 
     /// Resets the election timer for a leader's message, unless Raft follows a later leader.
-    fn heard(&self, vote: &Vote<u64>) {
-        if *vote >= self.raft.server_metrics().borrow().vote {
+    fn heard(&self, vote: &Vote) {
+        if *vote >= self.raft.server_metrics().borrow_watched().vote {
             self.elections.heard_leader();
         }
     }

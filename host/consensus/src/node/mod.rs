@@ -18,16 +18,16 @@ use crate::interface::options::RaftOptions;
 use crate::interface::scheduler::Scheduler;
 use crate::interface::transport::Transport;
 use crate::network::Network;
-use crate::node::elections::{Candidate, Elections};
+use crate::node::elections::{Candidate, ENDLESS_LEASE_MS, Elections, step_down};
 use crate::node::tasks::{Proposed, bound_log, follow, hand_over};
 use crate::storage::log_store::LogStore;
 use crate::storage::startup::prepare;
-use crate::storage::state_machine::StateMachine;
-use crate::storage::types::{NOBODY, Payload, TypeConfig, log_id, membership};
+use crate::storage::state_machine::{Raft, StateMachine};
+use crate::storage::types::{LogId, Payload, log_id, membership};
 use bytes::Bytes;
 use e2l_store::RaftLog;
-use openraft::raft::VoteRequest;
-use openraft::{CommittedLeaderId, Config, LogId, Raft, SnapshotPolicy, Vote};
+use openraft::async_runtime::WatchReceiver;
+use openraft::{Config, LinearizerOption, ReadPolicy, SnapshotPolicy};
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Arc;
@@ -35,8 +35,9 @@ use std::time::Duration;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
-/// How long a leader may take to learn whether it still leads.
-const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a leader may take to learn whether it still leads. That takes up to two round trips, because
+/// openraft first awaits the heartbeat that is in flight.
+const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(4);
 /// Pause between a leader's attempts to step down.
 const GIVE_UP_PAUSE: Duration = Duration::from_millis(100);
 const GIVE_UP_TRIES: usize = 20;
@@ -58,7 +59,7 @@ pub struct LogProgress {
 
 /// A node of one Raft group. It votes from its start until it is [shut down](Self::shutdown).
 pub struct RaftNode {
-    raft: Raft<TypeConfig>,
+    raft: Raft,
     voters: BTreeSet<u64>,
     store: LogStore,
     guard: Arc<Guard>,
@@ -66,8 +67,8 @@ pub struct RaftNode {
     proposals: mpsc::Sender<Proposed>,
     /// Held while entries are validated and appended, or a snapshot is installed.
     appending: Arc<Mutex<()>>,
-    /// One lock per sender, held while the sender's vote request or heartbeat is in openraft's queue. That
-    /// queue is unbounded, so each sender gets only one place in it. Do not wait for `appending` while
+    /// One lock per sender, held while the sender's vote request or heartbeat is in openraft's queue. Each
+    /// sender gets only one place in that queue, so that none can fill it. Do not wait for `appending` while
     /// holding one of these locks.
     queueing: SenderLocks,
     /// How long a leader's last message, or a majority's last acknowledgement, counts as current.
@@ -120,8 +121,9 @@ impl RaftNode {
         let machine = StateMachine::new(application.clone(), log.clone());
         let machine = machine.of_group(membership(&voters), log_id(&newest));
         let guard = Guard::new(application.clone(), log, machine.applied_index(), voters.clone());
-        let raft = Raft::new(node_id, config, network, store.clone(), machine).await;
+        let raft = Raft::new(node_id, config, network, store.clone(), machine.clone()).await;
         let raft = raft.map_err(|error| not_started(&error))?;
+        machine.started();
         // openraft's metrics are empty until it has handled one request.
         raft.with_raft_state(|_| ())
             .await
@@ -202,19 +204,11 @@ impl RaftNode {
         if !led.is_leader() {
             return;
         }
-        // openraft cannot step down on command, but grants a vote to any candidate whose log is at least as
-        // long as its own. So request a vote for an invented candidate with the longest possible log.
-        let request = VoteRequest::new(
-            Vote::new(led.term.saturating_add(1), NOBODY),
-            Some(LogId::new(CommittedLeaderId::new(u64::MAX, NOBODY), u64::MAX)),
-        );
         for _ in 0..GIVE_UP_TRIES {
-            match self.raft.vote(request.clone()).await {
-                Ok(_) => {}
-                // Ordering has stopped.
-                Err(_) => return,
+            if step_down(&self.raft, led.term).await.is_err() {
+                return;
             }
-            // openraft refuses the vote until its leader lease has expired, so this may take several tries.
+            // A node that has only just been elected may need another try.
             let ended = leadership.wait_for(|now| !now.is_leader() || now.term > led.term);
             if tokio::time::timeout(GIVE_UP_PAUSE, ended).await.is_ok() {
                 return;
@@ -224,8 +218,8 @@ impl RaftNode {
 
     /// Returns the progress of this node's log.
     pub fn reach(&self) -> LogProgress {
-        let metrics = self.raft.metrics().borrow().clone();
-        let index = |id: &LogId<u64>| id.index;
+        let metrics = self.raft.metrics().borrow_watched().clone();
+        let index = |id: &LogId| id.index;
         LogProgress {
             term: metrics.current_term,
             leader: self.leadership.borrow().leader,
@@ -252,9 +246,10 @@ impl RaftNode {
     /// committed before the call.
     ///
     /// # Errors
-    /// This node is not the leader, or no majority answers within two seconds.
+    /// This node is not the leader, or no majority answers within four seconds.
     pub async fn linearizable(&self) -> Result<(), ConsensusError> {
-        let confirmed = tokio::time::timeout(LINEARIZABLE_TIMEOUT, self.raft.ensure_linearizable()).await;
+        let read = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(LINEARIZABLE_TIMEOUT);
+        let confirmed = tokio::time::timeout(LINEARIZABLE_TIMEOUT, self.raft.ensure_linearizable(read)).await;
         match confirmed {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(ConsensusError::NotConfirmed(error.to_string())),
@@ -303,13 +298,18 @@ fn config(options: &RaftOptions) -> Result<Arc<Config>, ConsensusError> {
         election_timeout_min: options.election_timeout_min_ms,
         election_timeout_max: options.election_timeout_max_ms,
         max_payload_entries: options.max_payload_entries,
-        install_snapshot_timeout: 10_000,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(options.purge_after),
         max_in_snapshot_log_to_keep: options.keep,
         // `Candidate` starts the elections instead, after a pre-vote.
         enable_elect: false,
+        // A follower may come back with a shorter log, after a restore or on a new disk.
+        allow_log_reversion: Some(true),
         ..Config::default()
     };
-    let config = config.validate().map(Arc::new);
-    config.map_err(|error| ConsensusError::Settings(error.to_string()))
+    let mut config = config
+        .validate()
+        .map_err(|error| ConsensusError::Settings(error.to_string()))?;
+    // Without openraft's elections, this setting is only its lease.
+    config.election_timeout_max = config.election_timeout_max.max(ENDLESS_LEASE_MS);
+    Ok(Arc::new(config))
 }

@@ -3,8 +3,11 @@
 use crate::interface::error::ProposeError;
 use crate::interface::leadership::Leadership;
 use crate::storage::recent_entries::RecentEntries;
-use crate::storage::types::{Payload, TypeConfig};
-use openraft::Raft;
+use crate::storage::state_machine::Raft;
+use crate::storage::types::{NOBODY, Payload, TypeConfig};
+use openraft::async_runtime::WatchReceiver;
+use openraft::impls::ProgressResponder;
+use openraft::{RaftMetrics, ServerState};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +25,7 @@ pub(crate) struct Proposed {
 
 /// Purges the log whenever it is too large in bytes, regardless of its number of entries. The ledger keeps
 /// the blocks.
-pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEntries>>) {
+pub(crate) async fn bound_log(raft: Raft, recent: Arc<Mutex<RecentEntries>>) {
     let mut metrics = raft.data_metrics();
     while metrics.changed().await.is_ok() {
         let excess = recent.lock().excess();
@@ -38,13 +41,18 @@ pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEn
 }
 
 /// Passes queued block proposals to Raft in order.
-pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<Proposed>) {
+pub(crate) async fn hand_over(raft: Raft, mut queue: mpsc::Receiver<Proposed>) {
+    // openraft rejects a leader's proposals until a majority has answered it once.
+    let is_ready =
+        |now: &RaftMetrics<TypeConfig>| now.state != ServerState::Leader || now.last_quorum_acked.is_some();
     while let Some(Proposed { payload, done }) = queue.recv().await {
-        let Ok(waiting) = raft.client_write_ff(payload).await else {
+        let ready = raft.wait(None).metrics(is_ready, "a majority answers").await;
+        let (responder, waiting) = ProgressResponder::complete_only();
+        if ready.is_err() || raft.client_write_ff(payload, Some(responder)).await.is_err() {
             // The proposer may have stopped waiting.
             let _ = done.send(Err(ProposeError::Stopped));
             continue;
-        };
+        }
         tokio::spawn(async move {
             let result = match waiting.await {
                 Ok(Ok(_)) => Ok(()),
@@ -61,7 +69,7 @@ pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<
 /// If Raft stops or a task in `work` panics, the supervisor publishes the reason in `fatal` and ends. The
 /// tasks in `work` end with the supervisor.
 pub(crate) fn follow(
-    raft: &Raft<TypeConfig>,
+    raft: &Raft,
     mut leaderless: watch::Receiver<bool>,
     (leadership, fatal): (watch::Sender<Leadership>, watch::Sender<Option<String>>),
     mut work: JoinSet<()>,
@@ -75,7 +83,7 @@ pub(crate) fn follow(
                 let mut now = Leadership {
                     term: metrics.current_term,
                     role: metrics.state.into(),
-                    leader: metrics.current_leader,
+                    leader: metrics.current_leader.filter(|id| *id != NOBODY),
                 };
                 if leaderless_now && !now.is_leader() {
                     now.leader = None;

@@ -2,15 +2,13 @@
 
 use crate::interface::scheduler::{Scheduler, run_blocking};
 use crate::storage::recent_entries::RecentEntries;
-use crate::storage::types::{TypeConfig, decode, encode, encode_entry, entry_size};
+use crate::storage::types::{Entry, LogId, TypeConfig, Vote, decode, encode, encode_entry, entry_size};
 use e2l_store::RaftLog;
-use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{
-    AnyError, Entry, ErrorSubject, ErrorVerb, LogId, LogState, OptionalSend, RaftLogReader, StorageError,
-    StorageIOError, Vote,
-};
+use openraft::storage::{IOFlushed, RaftLogStorage};
+use openraft::{LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use parking_lot::Mutex;
 use std::fmt::Debug;
+use std::io::{Error, Result};
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,8 +26,6 @@ pub struct LogStore {
     is_closed: Arc<AtomicBool>,
 }
 
-type Result<T> = std::result::Result<T, StorageError<u64>>;
-
 impl LogStore {
     /// Wraps a durable log. `scheduler` runs its disk syncs.
     pub fn new(log: RaftLog, scheduler: Arc<dyn Scheduler>) -> Self {
@@ -40,23 +36,7 @@ impl LogStore {
             is_closed: Arc::default(),
         }
     }
-}
 
-fn failed(
-    subject: ErrorSubject<u64>,
-    verb: ErrorVerb,
-) -> impl FnOnce(&dyn std::fmt::Display) -> StorageError<u64> {
-    move |error| StorageIOError::new(subject, verb, AnyError::error(error.to_string())).into()
-}
-
-/// Converts an error into openraft's `StorageError`, on which Raft stops.
-macro_rules! io {
-    ($subject:ident, $verb:ident, $result:expr) => {
-        $result.map_err(|error| failed(ErrorSubject::$subject, ErrorVerb::$verb)(&error))
-    };
-}
-
-impl LogStore {
     /// Returns the cache of the newest entries. Holding it does not keep the log's database open.
     pub fn recent(&self) -> Arc<Mutex<RecentEntries>> {
         self.recent.clone()
@@ -73,7 +53,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> Result<Vec<Entry<TypeConfig>>> {
+    ) -> Result<Vec<Entry>> {
         let start = match range.start_bound() {
             Bound::Included(index) => *index,
             Bound::Excluded(index) => index.saturating_add(1),
@@ -87,17 +67,22 @@ impl RaftLogReader<TypeConfig> for LogStore {
         if let Some(found) = self.recent.lock().get(start..end) {
             return Ok(found);
         }
-        let found = io!(Logs, Read, self.log.entries(start..end))?;
+        let found = self.log.entries(start..end).map_err(Error::other)?;
         if self.is_closed.load(Ordering::SeqCst) {
-            return io!(Logs, Read, Err("the group has ended"));
+            return Err(Error::other("the group has ended"));
         }
         found
             .iter()
-            .map(|(_, bytes)| io!(Logs, Read, decode(bytes)))
+            .map(|(_, bytes)| decode(bytes).map_err(Error::other))
             .collect()
     }
 
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry<TypeConfig>>> {
+    async fn read_vote(&mut self) -> Result<Option<Vote>> {
+        let vote = self.log.vote().map_err(Error::other)?;
+        vote.map(|bytes| decode(&bytes).map_err(Error::other)).transpose()
+    }
+
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for index in start..end {
             let Some(entry) = self.try_get_log_entries(index..=index).await?.pop() else {
@@ -117,9 +102,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>> {
-        let purged = io!(Logs, Read, self.log.purged())?;
-        let last_purged_log_id: Option<LogId<u64>> = match purged {
-            Some((_, marker)) => Some(io!(Logs, Read, decode(&marker))?),
+        let purged = self.log.purged().map_err(Error::other)?;
+        let last_purged_log_id: Option<LogId> = match purged {
+            Some((_, marker)) => Some(decode(&marker).map_err(Error::other)?),
             None => None,
         };
         let last_log_id = match self.log.last_index() {
@@ -139,35 +124,28 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<()> {
-        let bytes = io!(Vote, Write, encode(vote))?;
+    async fn save_vote(&mut self, vote: &Vote) -> Result<()> {
+        let bytes = encode(vote).map_err(Error::other)?;
         let log = self.log.clone();
         let saved = run_blocking(&*self.scheduler, move || log.save_vote(&bytes)).await;
-        io!(Vote, Write, io!(Vote, Write, saved)?)
+        saved.map_err(Error::other)?.map_err(Error::other)
     }
 
-    async fn read_vote(&mut self) -> Result<Option<Vote<u64>>> {
-        match io!(Vote, Read, self.log.vote())? {
-            Some(bytes) => Ok(Some(io!(Vote, Read, decode(&bytes))?)),
-            None => Ok(None),
-        }
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<()> {
-        let bytes = io!(Logs, Write, encode(&committed))?;
-        io!(Logs, Write, self.log.save_committed(&bytes))
+    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<()> {
+        let bytes = encode(&committed).map_err(Error::other)?;
+        self.log.save_committed(&bytes).map_err(Error::other)
     }
 
     /// Always reports no commit id. Given a commit id, openraft would execute the committed entries during
     /// its startup. That could deadlock: execution may wait for other peers' signatures, and those peers
     /// cannot reach a node that is still starting. The leader sends its commit id again anyway.
-    async fn read_committed(&mut self) -> Result<Option<LogId<u64>>> {
+    async fn read_committed(&mut self) -> Result<Option<LogId>> {
         Ok(None)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<()>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> Result<()>
     where
-        I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
+        I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let (mut encoded, mut appended) = (Vec::new(), Vec::new());
@@ -177,40 +155,38 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             if purged.is_some_and(|purged| entry.log_id.index <= purged) {
                 continue;
             }
-            encoded.push((entry.log_id.index, io!(Logs, Write, encode_entry(&entry))?));
+            encoded.push((entry.log_id.index, encode_entry(&entry).map_err(Error::other)?));
             appended.push(entry);
         }
-        io!(Logs, Write, self.log.append(&encoded))?;
+        self.log.append(&encoded).map_err(Error::other)?;
         let mut recent = self.recent.lock();
         appended.into_iter().for_each(|entry| recent.push(entry));
         drop(recent);
-        // openraft 0.9 waits for the callback before its next append, so at most one sync is pending.
+        // Syncs may overlap and end in any order. Each covers all earlier writes, as does saving a vote.
         let log = self.log.clone();
         self.scheduler.spawn_blocking(Box::new(move || {
-            let failed =
-                |error| std::io::Error::other(format!("the Raft log cannot be made durable: {error}"));
-            callback.log_io_completed(log.flush().map_err(failed));
+            let failed = |error| Error::other(format!("the Raft log cannot be made durable: {error}"));
+            callback.io_completed(log.flush().map_err(failed));
         }));
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId<u64>) -> Result<()> {
-        self.recent.lock().truncate_from(log_id.index);
-        io!(Logs, Delete, self.log.truncate_from(log_id.index))
+    async fn truncate_after(&mut self, last: Option<LogId>) -> Result<()> {
+        self.recent.lock().truncate_from(last.next_index());
+        self.log.truncate_from(last.next_index()).map_err(Error::other)
     }
 
-    async fn purge(&mut self, log_id: LogId<u64>) -> Result<()> {
-        let marker = io!(Logs, Delete, encode(&log_id))?;
+    async fn purge(&mut self, log_id: LogId) -> Result<()> {
+        let marker = encode(&log_id).map_err(Error::other)?;
         self.recent.lock().purge_to(log_id.index);
-        io!(Logs, Delete, self.log.purge_to(log_id.index, &marker))
+        self.log.purge_to(log_id.index, &marker).map_err(Error::other)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::types::Payload;
-    use openraft::{CommittedLeaderId, EntryPayload};
+    use crate::storage::types::{EntryPayload, LeaderId, Payload};
 
     #[tokio::test]
     async fn a_message_has_so_many_entries_as_its_bytes_allow_and_one_at_least() {
@@ -220,8 +196,8 @@ mod tests {
             .into_iter()
             .zip(0..)
             .map(|(bytes, index)| {
-                let entry: Entry<TypeConfig> = Entry {
-                    log_id: LogId::new(CommittedLeaderId::new(1, 1), index),
+                let entry = Entry {
+                    log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, index),
                     payload: EntryPayload::Normal(Payload(vec![0; bytes].into())),
                 };
                 (index, encode_entry(&entry).unwrap())

@@ -4,7 +4,6 @@
 //! passes committed entries to the application. Before Raft starts, [`startup`] aligns the log with the
 //! ledger.
 
-pub(crate) mod async_runtime;
 pub(crate) mod log_store;
 pub(crate) mod recent_entries;
 pub(crate) mod startup;

@@ -1,7 +1,6 @@
 //! A cache of the newest log entries, so that replicating and applying them needs no disk read.
 
-use crate::storage::types::TypeConfig;
-use openraft::{Entry, EntryPayload};
+use crate::storage::types::{Entry, EntryPayload};
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -14,7 +13,7 @@ const LOG_BYTES: usize = 64 << 20;
 /// Consecutive entries up to the end of the log. The oldest are evicted above [`MAX_BYTES`].
 #[derive(Default)]
 pub struct RecentEntries {
-    entries: VecDeque<Entry<TypeConfig>>,
+    entries: VecDeque<Entry>,
     bytes: usize,
     /// Bytes evicted from the cache since the last purge of the log. Entries from before this process started
     /// are not counted.
@@ -23,7 +22,7 @@ pub struct RecentEntries {
 
 impl RecentEntries {
     /// Adds the entry that was appended to the log.
-    pub fn push(&mut self, entry: Entry<TypeConfig>) {
+    pub fn push(&mut self, entry: Entry) {
         let follows = self
             .entries
             .back()
@@ -41,7 +40,7 @@ impl RecentEntries {
     }
 
     /// Returns the entries in `range`; `None` unless all of them are cached.
-    pub fn get(&self, range: Range<u64>) -> Option<Vec<Entry<TypeConfig>>> {
+    pub fn get(&self, range: Range<u64>) -> Option<Vec<Entry>> {
         let first = self.entries.front()?.log_id.index;
         let last = self.entries.back()?.log_id.index;
         if range.is_empty() || range.start < first || range.end - 1 > last {
@@ -93,7 +92,7 @@ impl RecentEntries {
 }
 
 /// Estimates the bytes of memory that an entry occupies.
-fn size(entry: &Entry<TypeConfig>) -> usize {
+fn size(entry: &Entry) -> usize {
     let payload = match &entry.payload {
         EntryPayload::Normal(payload) => payload.0.len(),
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
@@ -104,17 +103,16 @@ fn size(entry: &Entry<TypeConfig>) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::types::Payload;
-    use openraft::{CommittedLeaderId, LogId};
+    use crate::storage::types::{LeaderId, LogId, Payload};
 
-    fn entry(index: u64, bytes: usize) -> Entry<TypeConfig> {
+    fn entry(index: u64, bytes: usize) -> Entry {
         Entry {
-            log_id: LogId::new(CommittedLeaderId::new(1, 1), index),
+            log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, index),
             payload: EntryPayload::Normal(Payload(vec![0; bytes].into())),
         }
     }
 
-    fn indexes(found: Option<Vec<Entry<TypeConfig>>>) -> Option<Vec<u64>> {
+    fn indexes(found: Option<Vec<Entry>>) -> Option<Vec<u64>> {
         found.map(|entries| entries.iter().map(|entry| entry.log_id.index).collect())
     }
 

@@ -1,29 +1,26 @@
 //! Aligns the stored log and vote with the ledger before Raft starts.
 
 use crate::interface::error::ConsensusError;
-use crate::storage::types::{NOBODY, TypeConfig, decode, encode};
+use crate::storage::types::{Entry, LogId, NOBODY, Vote, decode, encode};
 use e2l_store::RaftLog;
-use openraft::{Entry, LogId, Vote};
 
 /// Prepares a log whose entries up to `applied` are executed. `applied` is the entry of the ledger's newest
 /// block.
 ///
 /// # Errors
 /// The log cannot be read or written, or begins after that entry.
-pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId<u64>) -> Result<(), ConsensusError> {
+pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId) -> Result<(), ConsensusError> {
     if log.purged_index() > Some(applied.index) {
         return Err(ConsensusError::Start(
             "the ledger ends below the start of the Raft log".to_owned(),
         ));
     }
-    let stored: Vote<u64> = log
-        .vote()?
-        .map(|bytes| decode(&bytes))
-        .transpose()?
-        .unwrap_or_default();
+    let stored: Option<Vote> = log.vote()?.map(|bytes| decode(&bytes)).transpose()?;
     let is_new = log.last_index().or(log.purged_index()).is_none();
-    let vote = first_vote(stored, node_id, applied.leader_id.term, is_new);
-    if vote != stored {
+    let last_vote = stored.unwrap_or(Vote::new(0, NOBODY));
+    let vote = first_vote(last_vote, node_id, applied.leader_id.term, is_new);
+    // The guard reads Raft's vote from the log, so there must be one.
+    if Some(vote) != stored {
         log.save_vote(&encode(&vote)?)?;
     }
     // The entry is missing if the log is new, or if the block was fetched from another peer.
@@ -32,12 +29,12 @@ pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId<u64>) -> Resul
     }
     // openraft restarts from the applied entry, not from the stored commit id. Clear that id, or the guard
     // would drop a leader's commit id as already known.
-    Ok(log.save_committed(&encode(&None::<LogId<u64>>)?)?)
+    Ok(log.save_committed(&encode(&None::<LogId>)?)?)
 }
 
 /// Returns the vote with which a node starts. The vote's term never decreases, even from one Raft group to
 /// the next, so no node leads the same term twice.
-fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool) -> Vote<u64> {
+fn first_vote(stored: Vote, node_id: u64, block_term: u64, is_new_log: bool) -> Vote {
     if is_new_log || stored.leader_id.term < block_term {
         return Vote::new(stored.leader_id.term.max(block_term), NOBODY);
     }
@@ -50,9 +47,9 @@ fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool
 }
 
 /// Returns the id of the entry at `index`, if the log has that entry or was purged exactly up to it.
-fn held(log: &RaftLog, index: u64) -> Result<Option<LogId<u64>>, ConsensusError> {
+pub(super) fn held(log: &RaftLog, index: u64) -> Result<Option<LogId>, ConsensusError> {
     if let Some((_, entry)) = log.entries(index..index.saturating_add(1))?.first() {
-        return Ok(Some(decode::<Entry<TypeConfig>>(entry)?.log_id));
+        return Ok(Some(decode::<Entry>(entry)?.log_id));
     }
     let purged = log.purged()?.filter(|(purged, _)| *purged == index);
     Ok(purged.map(|(_, id)| decode(&id)).transpose()?)

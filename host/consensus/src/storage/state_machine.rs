@@ -1,40 +1,35 @@
 //! Implements openraft's state machine on [`Application`].
 
 use crate::interface::application::{Application, Committed, OrderedAt};
-use crate::storage::types::{Pointer, TypeConfig, decode, log_id};
-use e2l_store::RaftLog;
-use openraft::storage::RaftStateMachine;
-use openraft::{
-    AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend,
-    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
+use crate::storage::startup::held;
+use crate::storage::types::{
+    Entry, EntryPayload, LogId, ORIGIN, Pointer, Snapshot, SnapshotMeta, StoredMembership, TypeConfig,
+    decode, log_id,
 };
+use e2l_store::RaftLog;
+use futures::{Stream, TryStreamExt};
+use openraft::storage::{EntryResponder, RaftStateMachine};
+use openraft::{OptionalSend, RaftSnapshotBuilder};
+use std::io::{Error, Result};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-type Result<T> = std::result::Result<T, StorageError<u64>>;
+/// openraft's node, on this state machine.
+pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// The adapter through which openraft applies entries to the [`Application`] and takes snapshots of it.
 #[derive(Clone)]
 pub struct StateMachine {
     application: Arc<dyn Application>,
-    last: Option<LogId<u64>>,
+    last: Option<LogId>,
     /// The group's voters. They are fixed, so they are not stored on disk.
-    membership: StoredMembership<u64, EmptyNode>,
+    membership: StoredMembership,
     log: RaftLog,
     /// Index of the last applied entry, shared with the guard.
     applied: Arc<AtomicU64>,
-    /// Whether openraft has yet to request the snapshot that it reads at startup. It requests later snapshots
+    /// Whether openraft is starting, and so requests snapshots for its own use. It requests later snapshots
     /// to send them to followers.
-    is_starting: bool,
-}
-
-fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
-    StorageIOError::new(
-        ErrorSubject::StateMachine,
-        verb,
-        AnyError::error(error.to_string()),
-    )
-    .into()
+    is_starting: Arc<AtomicBool>,
 }
 
 impl StateMachine {
@@ -46,19 +41,24 @@ impl StateMachine {
             membership: StoredMembership::default(),
             log,
             applied: Arc::default(),
-            is_starting: false,
+            is_starting: Arc::default(),
         }
     }
 
     /// Sets the group's voters, and marks the entries up to `last` as applied.
-    pub(crate) fn of_group(self, membership: StoredMembership<u64, EmptyNode>, last: LogId<u64>) -> Self {
+    pub(crate) fn of_group(self, membership: StoredMembership, last: LogId) -> Self {
         self.applied.store(last.index, Ordering::Release);
         Self {
             last: Some(last),
             membership,
-            is_starting: true,
+            is_starting: Arc::new(AtomicBool::new(true)),
             ..self
         }
+    }
+
+    /// Records, for all clones, that openraft has started.
+    pub(crate) fn started(self) {
+        self.is_starting.store(false, Ordering::Release);
     }
 
     /// Returns a shared handle to the index of the last applied entry.
@@ -67,7 +67,7 @@ impl StateMachine {
     }
 
     /// Returns a snapshot that points to the newest final block.
-    fn current(&self) -> Option<Snapshot<TypeConfig>> {
+    fn current(&self) -> Option<Snapshot> {
         let point = self.application.snapshot_point()?;
         let pointer = Pointer {
             height: point.height,
@@ -85,24 +85,28 @@ impl StateMachine {
     ///
     /// The log may also be purged beyond the newest final block, if this node has installed a snapshot of its
     /// own newest block. openraft panics on a snapshot that ends below the purged entries.
-    fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
-        let (applied, last) = (self.last.unwrap_or_default(), &mut snapshot.meta.last_log_id);
-        let purged = self
-            .log
-            .purged()
-            .map_err(|error| failed(&error, ErrorVerb::Read))?;
+    fn within_log(&self, mut snapshot: Snapshot) -> Result<Snapshot> {
+        let (applied, last) = (self.last.unwrap_or(ORIGIN), &mut snapshot.meta.last_log_id);
+        let purged = self.log.purged().map_err(Error::other)?;
         if let Some((index, id)) = purged
             && last.is_none_or(|last| last.index < index)
         {
-            *last = Some(decode(&id).map_err(|error| failed(&error, ErrorVerb::Read))?);
+            *last = Some(decode(&id).map_err(Error::other)?);
         }
         if last.is_some_and(|last| last > applied || last.index > applied.index) {
             *last = Some(applied);
         }
+        // A lying leader may have put an entry of a later term at the block's index. Use the log's id, or
+        // openraft would wait forever for a snapshot that covers the entries that it purges.
+        if let Some(last) = last {
+            *last = held(&self.log, last.index)
+                .map_err(Error::other)?
+                .unwrap_or(*last);
+        }
         Ok(snapshot)
     }
 
-    fn reached(&mut self, last: Option<LogId<u64>>) {
+    fn reached(&mut self, last: Option<LogId>) {
         self.last = last;
         let index = last.map_or(0, |last| last.index);
         self.applied.store(index, Ordering::Release);
@@ -110,30 +114,25 @@ impl StateMachine {
 }
 
 /// Builds the snapshot of a block whose log entry is `last`.
-pub(crate) fn snapshot(
-    pointer: Pointer,
-    last: LogId<u64>,
-    membership: StoredMembership<u64, EmptyNode>,
-) -> Snapshot<TypeConfig> {
+pub(crate) fn snapshot(pointer: Pointer, last: LogId, membership: StoredMembership) -> Snapshot {
     Snapshot {
         meta: SnapshotMeta {
             last_log_id: Some(last),
             last_membership: membership,
-            snapshot_id: format!("height-{}", pointer.height),
         },
-        snapshot: Box::new(pointer),
+        snapshot: pointer,
     }
 }
 
 /// Returns the snapshot used while no block is final. It purges nothing, and no follower accepts it.
-fn empty_snapshot() -> Snapshot<TypeConfig> {
+fn empty_snapshot() -> Snapshot {
     Snapshot {
         meta: SnapshotMeta::default(),
-        snapshot: Box::default(),
+        snapshot: Pointer::default(),
     }
 }
 
-fn committed(Entry { log_id, payload }: Entry<TypeConfig>) -> Committed {
+fn committed(Entry { log_id, payload }: Entry) -> Committed {
     Committed {
         ordered: OrderedAt {
             index: log_id.index,
@@ -148,59 +147,53 @@ fn committed(Entry { log_id, payload }: Entry<TypeConfig>) -> Committed {
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotData = Pointer;
     type SnapshotBuilder = Self;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
+    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership)> {
         Ok((self.last, self.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<()>>
+    async fn apply<S>(&mut self, entries: S) -> Result<()>
     where
-        I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
-        I::IntoIter: OptionalSend,
+        S: Stream<Item = Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let entries: Vec<Entry<TypeConfig>> = entries.into_iter().collect();
+        let (entries, responders): (Vec<Entry>, Vec<_>) = entries.try_collect().await?;
         // openraft's trait requires tracking membership entries, although the guard admits none to the log.
         for entry in &entries {
             if let EntryPayload::Membership(membership) = &entry.payload {
                 self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
             }
         }
-        let answers = vec![(); entries.len()];
         let last = entries.last().map(|entry| entry.log_id).or(self.last);
         let applied = self
             .application
             .apply(entries.into_iter().map(committed).collect())
             .await;
-        applied.map_err(|error| failed(&error, ErrorVerb::Write))?;
+        applied.map_err(Error::other)?;
         self.reached(last);
-        Ok(answers)
+        for responder in responders.into_iter().flatten() {
+            responder.send(());
+        }
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
         self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Pointer>> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta<u64, EmptyNode>,
-        _pointer: Box<Pointer>,
-    ) -> Result<()> {
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, _pointer: Pointer) -> Result<()> {
         // The ledger has the block already: see `Guard::point`.
         self.membership = meta.last_membership.clone();
         self.reached(meta.last_log_id);
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>> {
+    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>> {
         // openraft stops if a follower needs purged entries and there is no snapshot.
         let is_purged = self.log.purged_index().is_some();
         let current = self.current().or_else(|| is_purged.then(empty_snapshot));
-        if std::mem::take(&mut self.is_starting) {
+        if self.is_starting.load(Ordering::Acquire) {
             return current.map(|snapshot| self.within_log(snapshot)).transpose();
         }
         Ok(current)
@@ -208,7 +201,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>> {
+    type SnapshotData = Pointer;
+
+    async fn build_snapshot(&mut self) -> Result<Snapshot> {
         self.within_log(self.current().unwrap_or_else(empty_snapshot))
     }
 }

@@ -2,10 +2,10 @@
 
 use super::{Follower, append, entry, log_id, proposal, start};
 use crate::support::{MemoryLedger, eventually};
-use e2l_consensus::conformance::{Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::conformance::{
+    AppendEntriesResponse, Entry, EntryPayload, LogId, Pointer, SnapshotMessage, Vote, encode,
+};
 use e2l_consensus::{ConsensusError, HandleError, MessageKind, OrderedAt};
-use openraft::raft::AppendEntriesResponse;
-use openraft::{Entry, EntryPayload, LogId, Vote};
 use std::sync::Arc;
 
 /// A term in which node 3 is elected again.
@@ -13,7 +13,7 @@ const LATER_TERM: u64 = 9;
 
 impl Follower {
     /// Node 1 appends these entries after the first proposal's successor, and commits them.
-    async fn is_told(&self, entries: Vec<Entry<TypeConfig>>) {
+    async fn is_told(&self, entries: Vec<Entry>) {
         let last = entries.last().unwrap().log_id;
         self.append(&append(1, Some(log_id(1, 1, 3)), entries, Some(last)))
             .await
@@ -47,7 +47,7 @@ impl Follower {
     }
 
     /// Node 3 leads, and commits one proposal after this entry.
-    async fn goes_on_after(&self, previous: LogId<u64>, ledger: &[&str]) {
+    pub(super) async fn goes_on_after(&self, previous: LogId, ledger: &[&str]) {
         let mut next = proposal(3, previous.index + 1, "next");
         next.log_id = log_id(LATER_TERM, 3, previous.index + 1);
         let mut request = append(3, Some(previous), vec![next.clone()], Some(next.log_id));
@@ -60,7 +60,7 @@ impl Follower {
     }
 }
 
-fn blanks() -> Vec<Entry<TypeConfig>> {
+fn blanks() -> Vec<Entry> {
     (4..9).map(|index| entry(1, index, EntryPayload::Blank)).collect()
 }
 
@@ -94,6 +94,32 @@ async fn a_pointer_does_not_move_what_is_committed_back() {
     follower.ledger.knows(&[others, follower.ledger.clone()]);
     let error = follower.point(3, 3).await.unwrap_err();
     assert!(matches!(error, HandleError::Diverged(5)), "{error}");
+}
+
+#[tokio::test]
+async fn a_pointer_to_a_block_of_an_earlier_term_than_the_committed_entries_is_ignored() {
+    let follower = Follower::new().await;
+    let committed = log_id(2, 2, 4);
+    let blank = entry(2, 4, EntryPayload::Blank);
+    follower
+        .append(&append(2, Some(log_id(1, 1, 3)), vec![blank], Some(committed)))
+        .await
+        .unwrap();
+    eventually("it is applied", || async { follower.node.reach().applied == 4 }).await;
+    let (index, term, leader) = (20, 1, 1);
+    follower
+        .ledger
+        .import("fetched", OrderedAt { index, term, leader });
+    follower.point(3, 3).await.unwrap();
+    let blank = entry(3, 5, EntryPayload::Blank);
+    follower
+        .append(&append(3, Some(committed), vec![blank], Some(log_id(3, 3, 5))))
+        .await
+        .unwrap();
+    eventually("ordering goes on", || async {
+        follower.node.reach().applied == 5
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -2,27 +2,42 @@
 
 use super::members::{CREATED, Members};
 use super::peer::{Orderer, Peer, Shelf, executor, outcomes};
+use super::stage::{approve, deploy, governance};
 use super::{call, contracts, create_event, event};
 use bytes::Bytes;
 use e2l_billing::contract::{Calendar, Message, Tariff, TariffAction};
-use e2l_billing::{Draft, Record, Statement, TariffName, Until};
-use e2l_event::labels::{COMPOSE_PROJECT, RELABEL_ACTION, RELABEL_EVERY};
+use e2l_billing::{Draft, Record, Statement, StatementFile, TariffName, Until};
+use e2l_event::attributes::RESTATED;
+use e2l_event::labels::{COMPOSE_PROJECT, RELABEL_ACTION};
 use e2l_event::{Event, EventKind, Facts, Observation, Resources};
-use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, PageEntry, prove_range_with};
+use e2l_ledger::governance::{GovernanceProposal, ProposalRecord, ProposedChange, Proposing, function};
+use e2l_ledger::proof::{
+    Anchor, ConfigChange, FinalHeaderProof, LogPageProof, PageEntry, Receipt, prove_range_with,
+};
 use e2l_ledger::{
-    Canonical, ChaincodeDefinition, Digest, Domain, Envelope, Limits, SigningKey, StateKey, ValidationCode,
-    Vote,
+    Approval, Call, Canonical, ChaincodeDefinition, Digest, Domain, Envelope, GenesisFile, Header, Limits,
+    Signer, SigningKey, StateKey, ValidationCode, Vote,
 };
 use e2l_query::{CheckedStatement, Reader};
-use e2l_reader::{Source, Unproven, Verifier};
+use e2l_reader::{RecordingSource, Source, Unproven, Verifier};
 use e2l_usage::{DAY, EVENTS_CONTRACT};
 use futures::executor::block_on;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 pub const HOUR: i64 = DAY / 24;
+/// What the first collector reports of its container engine.
+pub const ENGINE: [(&str, &str); 3] = [
+    ("host", "host-1"),
+    ("engine_id", "ENGINE-7F3A"),
+    ("address", "unix:///run/secret.sock"),
+];
 const BERLIN: &str = "CET-1CEST,M3.5.0,M10.5.0/3";
 const BILLING: &[u8] = include_bytes!("../../../../chaincode/billing.wasm");
+/// The events contract of release 0.1.0.
+pub const RELEASED_CONTRACT: &[u8] = include_bytes!(
+    "../../../../tests/releases/0.1.0/network/actors/provider/peer/chaincode/51e8bc215c2f23207a2076f10b61311100f637bea8255841d6a4f6c88dbadf7f.wasm"
+);
 
 /// The guide's price list, from February 2027 on.
 pub fn price_list() -> Tariff {
@@ -45,6 +60,8 @@ pub fn month(number: usize) -> i64 {
 /// An event of a container of the project `shop`, which may use 1 GiB. `started` is the start of its run.
 pub fn of_run(name: &str, action: &str, (started, time_nano): (i64, i64)) -> Event {
     let mut event = event(name, 1);
+    // As hard to compress as a real one.
+    event.actor_id = Domain::Value.hash(name.as_bytes()).to_string();
     event.attributes.extend(
         [("name", name), (COMPOSE_PROJECT, "shop")].map(|(key, value)| (key.to_owned(), value.to_owned())),
     );
@@ -74,6 +91,20 @@ pub fn life(name: &str, from: i64, to: i64) -> Vec<Event> {
         .into()
 }
 
+/// The same events, of a container of another project.
+pub fn of_project(project: &str, mut events: Vec<Event>) -> Vec<Event> {
+    for event in &mut events {
+        let attributes = [
+            (COMPOSE_PROJECT, project.to_owned()),
+            ("image", format!("{project}-image")),
+        ];
+        event
+            .attributes
+            .extend(attributes.map(|(key, value)| (key.to_owned(), value)));
+    }
+    events
+}
+
 /// Who records events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Host {
@@ -95,27 +126,36 @@ pub struct Hosting {
     said: u8,
     /// Each collector's last batch.
     batches: BTreeMap<Host, (u64, Digest)>,
-    /// The containers that run, each with the time of its last description.
-    running: BTreeMap<String, i64>,
+    /// The containers that run, by id: their `start`, and the time of their last description.
+    running: BTreeMap<String, (Event, i64)>,
+    /// Whether the collectors are newer than release 0.1.0.
+    pub restates: bool,
+    /// The proofs of the configuration's changes.
+    changes: Vec<Bytes>,
 }
 
 impl Hosting {
     /// The customer has agreed to a tariff, and the collector has reported once.
     pub fn with(tariff: Tariff) -> Self {
+        Self::founded(tariff, &contracts()[0].2)
+    }
+
+    /// The same with an events contract, and collectors of its release.
+    pub fn founded(tariff: Tariff, events_code: &[u8]) -> Self {
         let mut members = Members::new(Limits::default());
-        let (billing, (_, events, events_code)) = (Domain::Chaincode.hash(BILLING), &contracts()[0]);
+        let [billing, events] = [BILLING, events_code].map(|code| Domain::Chaincode.hash(code));
         let definition = |(name, digest): (&str, Digest)| ChaincodeDefinition {
             name: name.into(),
             version: "1.0.0".into(),
             digest,
         };
-        members.genesis.config.chaincodes = [("billing", billing), (EVENTS_CONTRACT, *events)]
+        members.genesis.config.chaincodes = [("billing", billing), (EVENTS_CONTRACT, events)]
             .map(definition)
             .into_iter()
             .collect();
         let mut peer = Peer::new(&members);
         peer.executor = executor(Shelf(
-            [(billing, BILLING.to_vec()), (*events, events_code.clone())].into(),
+            [(billing, BILLING.to_vec()), (events, events_code.to_vec())].into(),
         ));
         let mut hosting = Self {
             members,
@@ -124,16 +164,21 @@ impl Hosting {
             said: 0,
             batches: BTreeMap::new(),
             running: BTreeMap::new(),
+            restates: events_code != RELEASED_CONTRACT,
+            changes: Vec::new(),
         };
+        hosting.agree_on(tariff);
+        hosting.report(Host::First, "engine", &ENGINE);
         hosting
-            .say("provider", TariffAction::Propose(Box::new(tariff)))
+    }
+
+    /// The provider proposes a version, and the customer agrees to it.
+    pub fn agree_on(&mut self, tariff: Tariff) {
+        let version = tariff.version;
+        self.say("provider", TariffAction::Propose(Box::new(tariff)))
             .unwrap();
-        let digest = hosting.record().exchange.proposed;
-        hosting
-            .say("user", TariffAction::Agree { version: 1, digest })
-            .unwrap();
-        hosting.report(Host::First, "engine", &[("host", "host-1")]);
-        hosting
+        let digest = self.record().exchange.proposed;
+        self.say("user", TariffAction::Agree { version, digest }).unwrap();
     }
 
     fn block(&mut self, envelope: Envelope) -> Result<(), String> {
@@ -157,14 +202,51 @@ impl Hosting {
             tariff: "hosting".to_owned(),
             deed,
         };
+        let number = usize::from(actor != "provider") * 2;
+        self.request(
+            number,
+            call("billing", "say", &serde_json::to_vec(&message).unwrap()),
+        )
+    }
+
+    /// The administrator of the provider (0), the developer (1) or the user (2) sends a request.
+    fn request(&mut self, actor: usize, call: Call) -> Result<(), String> {
         self.said += 1;
-        let admin = if actor == "provider" {
-            &self.members.admin
-        } else {
-            &self.members.others[1]
+        let [developer, user] = &self.members.others;
+        let admin = [&self.members.admin, developer, user][actor];
+        self.block(Orderer::new(&self.members).request_by(admin, self.said, self.height() + 10, call))
+    }
+
+    /// All actors sign a change of the events contract.
+    pub fn replace_contract(&mut self, version: &str, code: &[u8]) {
+        let before = self.peer.get_mut().unwrap().config().clone();
+        let proposal = GovernanceProposal {
+            changes: vec![ProposedChange::of(
+                &before,
+                deploy(EVENTS_CONTRACT, version, code),
+            )],
+            expires_at: self.height() + 10,
+            note: String::new(),
         };
-        let said = call("billing", "say", &serde_json::to_vec(&message).unwrap());
-        self.block(Orderer::new(&self.members).request_by(admin, self.said, self.height() + 10, said))
+        let (id, components) = (proposal.id(), vec![code.to_vec()]);
+        self.request(
+            0,
+            governance(function::PROPOSE, Proposing { proposal, components }.encode()),
+        )
+        .unwrap();
+        for actor in [1, 2] {
+            self.request(actor, approve(id)).unwrap();
+        }
+        let peer = self.peer.get_mut().unwrap();
+        let record = ProposalRecord::decode(&peer.state(&StateKey::proposal(&id)).unwrap()).unwrap();
+        assert_ne!(
+            peer.config().chaincodes,
+            before.chaincodes,
+            "{:?}",
+            record.outcome
+        );
+        let change = ConfigChange::new(&before, peer.config(), finality(peer.store.tip().unwrap().header));
+        self.changes.push(change.encode().into());
     }
 
     /// A collector records events in one block.
@@ -175,14 +257,27 @@ impl Hosting {
             Host::Witness => &self.members.foreign,
         };
         let (sequence, previous) = self.batches.get(&host).copied().unwrap_or((0, Digest::ZERO));
+        let call = |event: &Event| {
+            let mut event = event.clone();
+            if self.restates && ["start", "running", RELABEL_ACTION].contains(&&*event.action) {
+                event.attributes.insert(RESTATED.to_owned(), "daily".to_owned());
+            }
+            create_event(&event)
+        };
         let batch = Orderer::new(&self.members).batch_by(
             collector,
             sequence + 1,
             previous,
-            events.iter().map(create_event).collect(),
+            events.iter().map(call).collect(),
         );
         self.batches.insert(host, (sequence + 1, batch.header.digest()));
         self.block(Envelope::Batch(batch)).unwrap();
+        for ended in events
+            .iter()
+            .filter(|event| host == Host::First && ["die", "destroy"].contains(&&*event.action))
+        {
+            self.running.remove(&ended.actor_id);
+        }
     }
 
     /// A collector reports on itself, now.
@@ -195,6 +290,11 @@ impl Hosting {
         let report = Event {
             kind: EventKind::Collector,
             actor_id: name.to_owned(),
+            observation: if action == "gap" {
+                Observation::Gap
+            } else {
+                Observation::Observed
+            },
             attributes: attributes
                 .iter()
                 .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
@@ -206,27 +306,45 @@ impl Hosting {
 
     /// Starts a container now, which then runs on.
     pub fn start(&mut self, name: &str) {
-        self.submit(Host::First, &life(name, self.now, self.now)[..2]);
-        self.running.insert(name.to_owned(), self.now);
+        self.run_on(&life(name, self.now, self.now)[..2]);
     }
 
-    /// Lets time pass up to a moment. The first collector does each day what a real one does: it reports, and describes what has run for a week.
+    /// Records events up to a `start`, whose run then goes on.
+    pub fn run_on(&mut self, events: &[Event]) {
+        self.submit(Host::First, events);
+        let start = events.last().unwrap();
+        self.running
+            .insert(start.actor_id.clone(), (start.clone(), self.now));
+    }
+
+    /// Lets time pass up to a moment. The first collector does each day what a real one does: it reports, and restates what
+    /// runs. That of release 0.1.0 describes it every week.
     pub fn wait_until(&mut self, moment: i64) {
         while self.now < moment {
             self.now = moment.min(self.now + DAY);
+            let (action, every) = if self.restates {
+                ("running", DAY)
+            } else {
+                (RELABEL_ACTION, 7 * DAY)
+            };
             let due = self
                 .running
-                .iter_mut()
-                .filter(|(_, described)| self.now - **described >= RELABEL_EVERY);
-            let due = Vec::from_iter(due.map(|(name, described)| {
+                .values_mut()
+                .filter(|(_, described)| self.now - *described >= every);
+            let due = Vec::from_iter(due.map(|(start, described)| {
                 *described = self.now;
                 Event {
+                    action: action.to_owned(),
                     observation: Observation::Inferred,
-                    ..of_run(name, RELABEL_ACTION, (0, self.now))
+                    time_nano: self.now,
+                    received_nano: self.now,
+                    facts: start.facts.clone().filter(|_| self.restates),
+                    ..start.clone()
                 }
             }));
-            if !due.is_empty() {
-                self.submit(Host::First, &due);
+            due.chunks(500).for_each(|part| self.submit(Host::First, part));
+            if self.restates {
+                self.report(Host::First, "engine", &ENGINE);
             }
             self.report(Host::First, "heartbeat", &[]);
         }
@@ -240,7 +358,9 @@ impl Hosting {
             self.wait_until(month(number + 1).min(from + DAY));
             let jobs =
                 (0..each_day).flat_map(|job| life(&format!("{}-{job}", from / HOUR), from, from + HOUR));
-            self.submit(Host::First, &Vec::from_iter(jobs));
+            Vec::from_iter(jobs)
+                .chunks(500)
+                .for_each(|part| self.submit(Host::First, part));
         }
     }
 
@@ -275,6 +395,35 @@ impl Hosting {
         statement
     }
 
+    /// The file of the next statement up to a moment.
+    pub fn file(&self, until: i64) -> StatementFile {
+        let verifier = self.verifier(RecordingSource::new(self));
+        let record = block_on(reader(&verifier).fetcher(&tariff_name()).record()).unwrap();
+        let draft = Draft::new(&record, Until::Moment(until), Vec::new());
+        let checked = block_on(reader(&verifier).draft(record, &draft)).unwrap();
+        block_on(reader(&verifier).file(&checked)).unwrap()
+    }
+
+    /// The bill of an issued statement: its file, and its page.
+    pub fn bill(&self, number: u32) -> (StatementFile, String) {
+        let verifier = self.verifier(RecordingSource::new(self));
+        let checked = block_on(reader(&verifier).check(&tariff_name(), number)).unwrap();
+        let file = block_on(reader(&verifier).file(&checked)).unwrap();
+        let page = checked.to_html(&file);
+        (file, page)
+    }
+
+    pub fn genesis_file(&self) -> GenesisFile {
+        let (genesis, [developer, user]) = (&self.members.genesis, &self.members.others);
+        GenesisFile {
+            version: GenesisFile::VERSION,
+            genesis: genesis.clone(),
+            approvals: [developer, &self.members.admin, user]
+                .map(|admin| Approval::sign(genesis, admin))
+                .into(),
+        }
+    }
+
     /// An issued statement with its verdict, as of the newest block.
     pub fn check(&self, number: u32) -> CheckedStatement {
         block_on(reader(&self.verifier(self)).check(&tariff_name(), number)).unwrap()
@@ -300,7 +449,7 @@ impl Source for &Hosting {
 
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, Unproven> {
         let (peer, key) = (self.peer.lock().unwrap(), StateKey::log(chaincode, log));
-        let (view, header) = (peer.store.view(), peer.store.tip().unwrap().header);
+        let view = peer.store.view();
         let (head, entries) = (
             view.log_head(&key).unwrap(),
             view.log_read(&key, from, limit as usize).unwrap(),
@@ -308,13 +457,6 @@ impl Source for &Hosting {
         let beside = prove_range_with(head.length, from..from + entries.len() as u64, |positions| {
             view.log_root(&key, positions)
         });
-        let sign = |actor: &str| {
-            (
-                actor.to_owned(),
-                SigningKey::from_seed(Domain::Value.hash(actor.as_bytes()).as_bytes())
-                    .sign(&Vote::of(&header).digest()),
-            )
-        };
         let page = LogPageProof {
             chaincode: chaincode.to_owned(),
             log: log.to_vec(),
@@ -329,16 +471,42 @@ impl Source for &Hosting {
                 })
                 .collect(),
             beside: beside.unwrap(),
-            finality: FinalHeaderProof {
-                signatures: ["provider", "user"].map(sign).into(),
-                header,
-                descendants: Vec::new(),
-            },
+            finality: finality(peer.store.tip().unwrap().header),
         };
         Ok(page.encode().into())
     }
 
+    /// Only the customer's agreements are asked for.
+    async fn receipt(&self, id: &Digest) -> Result<Bytes, Unproven> {
+        let view = self.peer.lock().unwrap().store.view();
+        let (height, index) = view.transaction(id).unwrap().unwrap();
+        let (block, certificate) = (
+            view.block(height).unwrap().unwrap(),
+            self.members.others[1].certificate(),
+        );
+        let receipt = Receipt::new(
+            &block,
+            index as usize,
+            certificate.der().to_vec(),
+            finality(block.header.clone()),
+        );
+        Ok(receipt.unwrap().encode().into())
+    }
+
     async fn config_changes(&self, _: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
-        Ok(Vec::new())
+        Ok(self.changes.clone())
+    }
+}
+
+/// The proof that a block is final.
+fn finality(header: Header) -> FinalHeaderProof {
+    let sign = |actor: &str| {
+        let key = SigningKey::from_seed(Domain::Value.hash(actor.as_bytes()).as_bytes());
+        (actor.to_owned(), key.sign(&Vote::of(&header).digest()))
+    };
+    FinalHeaderProof {
+        signatures: ["provider", "user"].map(sign).into(),
+        header,
+        descendants: Vec::new(),
     }
 }

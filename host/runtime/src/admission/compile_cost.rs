@@ -6,7 +6,7 @@
 //! [`super::merges`]. Instructions other than branches get a relative cost, their [`weight`], because some
 //! cost far more than others.
 
-use crate::admission::error::{AdmissionError, invalid, limit};
+use crate::admission::error::{AdmissionError, invalid, length, limit};
 use crate::admission::merges::Merges;
 use crate::profile::features;
 use std::collections::BTreeSet;
@@ -78,7 +78,7 @@ impl CompileCost {
             let (operator, at) = operators.read_with_offset().map_err(invalid)?;
             function.op(at, &operator).map_err(invalid)?;
             let (takes, gives) = arity(&operator, function);
-            work.bound_validation(&operator, takes, body.range().len() as u64)?;
+            work.bound_validation(&operator, takes, length(body.range()))?;
             work.merges.note(&operator, (takes, gives)).map_err(invalid)?;
             work.note(&operator);
             work.operands = work.operands.max(function.operand_stack_height().into());

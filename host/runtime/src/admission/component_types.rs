@@ -4,7 +4,7 @@
 //! can thus overflow the stack or take gigabytes. A contract needs neither nested types nor resources, so
 //! both are refused before wasmparser reads them.
 
-use crate::admission::error::{AdmissionError, invalid, limit};
+use crate::admission::error::{AdmissionError, invalid, length, limit};
 use wasmparser::component_types::{
     ComponentAnyTypeId, ComponentDefinedType, ComponentEntityType, ComponentValType,
 };
@@ -56,7 +56,7 @@ impl ComponentTypes {
             | (_, None) => return Ok(()),
             (_, Some((_, range))) => range,
         };
-        self.bytes += range.len() as u64;
+        self.bytes += length(range.clone());
         limit("bytes of types, imports and exports", self.bytes, MAX_BYTES)?;
         self.uses += u64::from(match section {
             Payload::ComponentImportSection(imports) => imports.count(),
@@ -71,7 +71,9 @@ impl ComponentTypes {
         )?;
         match section {
             Payload::ComponentTypeSection(_) => {
-                let content = component.get(range.clone()).unwrap_or_default();
+                let content = component
+                    .get(range.start as usize..range.end as usize)
+                    .unwrap_or_default();
                 self.type_section(&mut BinaryReader::new(content, range.start))
             }
             Payload::ComponentImportSection(imports) => imports

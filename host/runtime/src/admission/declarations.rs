@@ -2,7 +2,7 @@
 //! too: a trampoline for each type and each exported function, and one start function for all segments and
 //! constant expressions.
 
-use crate::admission::error::{AdmissionError, invalid, limit};
+use crate::admission::error::{AdmissionError, invalid, length, limit};
 use wasmparser::{DataKind, Payload};
 
 /// Limit on each of these totals over all modules: types, exports, data segments, custom sections. Each item
@@ -34,8 +34,8 @@ impl Declarations {
         match payload {
             Payload::TypeSection(section) => self.types += u64::from(section.count()),
             Payload::ExportSection(section) => self.exports += u64::from(section.count()),
-            Payload::ElementSection(section) => self.element_bytes += section.range().len() as u64,
-            Payload::GlobalSection(section) => self.global_bytes += section.range().len() as u64,
+            Payload::ElementSection(section) => self.element_bytes += length(section.range()),
+            Payload::GlobalSection(section) => self.global_bytes += length(section.range()),
             // Refuse start functions. Their work is charged to no call, and some of their errors look like
             // faults of this machine.
             Payload::StartSection { .. } => limit("start functions", 1, 0)?,

@@ -79,3 +79,8 @@ pub(crate) fn limit(what: &'static str, found: u64, limit: u64) -> Result<(), Ad
 pub(crate) fn invalid(error: wasmparser::BinaryReaderError) -> AdmissionError {
     AdmissionError::Invalid(error.message().to_owned())
 }
+
+/// Returns the number of bytes in a part of a component.
+pub(crate) fn length(part: std::ops::Range<u64>) -> u64 {
+    part.end - part.start
+}

@@ -16,7 +16,7 @@ pub(crate) mod world;
 use crate::admission::compile_cost::CompileCost;
 use crate::admission::component_types::ComponentTypes;
 use crate::admission::declarations::Declarations;
-use crate::admission::error::{AdmissionError, invalid, limit};
+use crate::admission::error::{AdmissionError, invalid, length, limit};
 use crate::limits::StaticLimits;
 use crate::profile::features;
 use wasmparser::{
@@ -208,7 +208,7 @@ fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> R
             }
         }
         Payload::CodeSectionEntry(body) => {
-            let bytes = body.range().len() as u64;
+            let bytes = length(body.range());
             limit("bytes of one function", bytes, u64::from(limits.function_bytes))?;
             counts.code_bytes += bytes;
             limit("bytes of functions", counts.code_bytes, limits.code_bytes)?;

@@ -15,7 +15,7 @@ static WIT: LazyLock<Result<Vec<u8>, String>> = LazyLock::new(|| {
     let encoded = || {
         let mut resolve = Resolve::default();
         let package = resolve.push_str("ledger.wit", include_str!("../../../../wit/ledger.wit"))?;
-        wit_component::encode(&resolve, package)
+        wit_component::encode(&resolve, package, false)
     };
     encoded().map_err(|error| format!("{error:#}"))
 });

@@ -137,9 +137,9 @@ impl Contract {
         let text = format!("package test:crafted;\nworld crafted {{\n{}\n}}\n", self.world);
         let package = resolve.push_str("crafted.wit", &text).unwrap();
         let world = resolve.select_world(&[package], Some("crafted")).unwrap();
-        embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8).unwrap();
-        let encoder = ComponentEncoder::default().validate(true).module(&module);
-        encoder.unwrap().encode().unwrap()
+        embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8, false).unwrap();
+        let mut encoder = ComponentEncoder::default();
+        encoder.validate(true).module(&module).unwrap().encode().unwrap()
     }
 
     fn module(&self) -> Module {

@@ -60,9 +60,7 @@ impl Places {
     /// What was noted last.
     pub fn read(path: &Path) -> Vec<u64> {
         let bytes = std::fs::read(path).unwrap_or_default();
-        let entries = bytes.chunks_exact(ENTRY as usize);
-        entries
-            .map(|entry| u64::from_le_bytes(entry.try_into().unwrap()))
-            .collect()
+        let (entries, _) = bytes.as_chunks();
+        entries.iter().copied().map(u64::from_le_bytes).collect()
     }
 }

@@ -3,15 +3,15 @@
 use super::Fetcher;
 use crate::error::BillingError;
 use crate::pricing::book::scopes;
-use crate::pricing::evidence::Recordings;
+use crate::pricing::evidence::{Recordings, private_since};
 use crate::pricing::witnesses::{Witness, Witnesses};
 use crate::statement::Rules;
 use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::Record;
 use crate::tariff::terms::Terms;
-use billing_terms::Exclusion;
+use billing_terms::{Exclusion, Unit};
 use e2l_reader::{Source, actor_of};
-use e2l_usage::{EVENTS_CONTRACT, Excluded, Filter, Gathered, Gatherer, Interval, Key, Question};
+use e2l_usage::{EVENTS_CONTRACT, Excluded, Filter, Gathered, Gatherer, Interval, Key, Question, Route};
 use std::collections::BTreeSet;
 
 /// The part of the ledger that a computation reads: up to a height, and without excluded events. Times are
@@ -27,6 +27,8 @@ pub(super) struct LedgerView {
     pub closed_nano: i64,
     /// Containers that only blocks after this time list are not read.
     pub listed_nano: i64,
+    /// Where the containers of projects are looked for; `None` for where the rules look.
+    pub route: Option<Route>,
 }
 
 impl LedgerView {
@@ -39,6 +41,7 @@ impl LedgerView {
             since_nano,
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
+            route: None,
         }
     }
 }
@@ -80,7 +83,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
         };
         let actors = BTreeSet::from_iter(versions.iter().map(|terms| actor_of(&terms.tariff.recorded_by)));
         let selectors = actors.into_iter().map(|actor| (actor, &filter)).collect();
-        let gathered = self.gather(selectors, 0, &view).await?;
+        let gathered = self.gather(selectors, 0, &view, false).await?;
         Ok(self.recordings(versions, gathered, &view))
     }
 
@@ -102,6 +105,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
             since_nano: terms.from.min(now_nano),
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
+            route: Some(Route::Indexes),
         };
         self.read(vec![terms.clone()], &view).await
     }
@@ -152,7 +156,9 @@ impl<'a, S: Source> Fetcher<'a, S> {
                 selectors.extend((!selectors.contains(&selector)).then_some(selector));
             }
         }
-        let gathered = self.gather(selectors, since, view).await?;
+        let mut lines = versions.iter().flat_map(|terms| &terms.lines);
+        let counts_containers = lines.any(|line| line.rate.per == Unit::Container);
+        let gathered = self.gather(selectors, since, view, counts_containers).await?;
         Ok(self.recordings(versions, gathered, view))
     }
 
@@ -173,8 +179,11 @@ impl<'a, S: Source> Fetcher<'a, S> {
                         .iter()
                         .map(|filter| (witness.as_str(), filter)),
                 );
-                let gathered = self.gather(selectors, scope.time.from, view).await?;
-                let collectors = self.gatherer(view).watches_of(witness).await;
+                let gathered = self.gather(selectors, scope.time.from, view, false).await?;
+                let collectors = self
+                    .gatherer(view)
+                    .watches_of(witness, private_since(&gathered))
+                    .await;
                 witnesses.push(Witness {
                     version: scope.terms.tariff.version,
                     gathered,
@@ -204,8 +213,16 @@ impl<'a, S: Source> Fetcher<'a, S> {
         selectors: Vec<(&str, &Filter)>,
         since_nano: i64,
         view: &LedgerView,
+        counts_containers: bool,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
-        let (gatherer, memory, mut read) = (self.gatherer(view), self.verifier.memory(), Vec::new());
+        let has_owners =
+            view.rules != Rules::V1 && selectors.iter().all(|(_, filter)| filter.owner().is_some());
+        let route = match has_owners {
+            true => view.route.unwrap_or(Route::Owners { counts_containers }),
+            false => Route::Indexes,
+        };
+        let (gatherer, memory, mut read) =
+            (self.gatherer(view).by(route), self.verifier.memory(), Vec::new());
         for (recorded_by, filter) in selectors {
             let question = Question {
                 period: Interval::new(since_nano, i64::MAX),

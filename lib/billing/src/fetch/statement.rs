@@ -6,7 +6,7 @@ use crate::error::BillingError;
 use crate::money::{number, round};
 use crate::pricing::book::scopes;
 use crate::pricing::corrections::{Corrections, OpenPeriod};
-use crate::pricing::evidence::{Evidence, Parameters, Recordings};
+use crate::pricing::evidence::{Evidence, Parameters, Recordings, private_since};
 use crate::pricing::last_reports::LastReports;
 use crate::pricing::witnesses::Witnesses;
 use crate::statement::{RULES, Rules, Statement};
@@ -67,7 +67,10 @@ impl<S: Source> Fetcher<'_, S> {
         let rules = check_rules(number, draft.rules)?;
         let versions = self.versions(record, number)?;
         let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
-        let view = LedgerView::new(record, draft.height, since);
+        let view = LedgerView {
+            rules,
+            ..LedgerView::new(record, draft.height, since)
+        };
         let recordings = self.read(versions, &view).await?;
         let mut until = match draft.until {
             Until::Moment(until) => until,
@@ -111,7 +114,10 @@ impl<S: Source> Fetcher<'_, S> {
         let versions = self.versions(record, number)?;
         let parameters = self.as_issued(record, number, &versions)?;
         let parameters = parameters.ok_or_else(|| BillingError::no_period(number))?;
-        let view = LedgerView::new(record, parameters.height, parameters.time.from);
+        let view = LedgerView {
+            rules: parameters.rules,
+            ..LedgerView::new(record, parameters.height, parameters.time.from)
+        };
         let recordings = self.read(versions, &view).await?;
         let witnesses = self
             .read_witnesses(&recordings.versions, parameters.time, &view)
@@ -136,6 +142,7 @@ impl<S: Source> Fetcher<'_, S> {
         };
         let versions = evidence.recordings.versions.clone();
         let view = LedgerView {
+            rules: parameters.rules,
             listed_nano: closing(record, &parameters, &versions).unwrap_or(i64::MAX),
             ..LedgerView::new(record, height, parameters.time.from)
         };
@@ -159,7 +166,10 @@ impl<S: Source> Fetcher<'_, S> {
             return Ok(None);
         }
         let time = evidence.billed_time();
-        let view = LedgerView::new(record, height, time.from);
+        let view = LedgerView {
+            rules: evidence.parameters.rules,
+            ..LedgerView::new(record, height, time.from)
+        };
         let witnesses = self
             .read_witnesses(&evidence.recordings.versions, time, &view)
             .await?;
@@ -177,7 +187,7 @@ impl<S: Source> Fetcher<'_, S> {
     pub async fn has_reported_since(
         &self,
         record: &Record,
-        statement: &Statement,
+        (evidence, statement): (&Evidence, &Statement),
         height: u64,
     ) -> Result<bool, S::Error> {
         let gatherer = self.gatherer(&LedgerView {
@@ -186,10 +196,11 @@ impl<S: Source> Fetcher<'_, S> {
         });
         for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
             let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
-            let last = gatherer.last_report(Recorder {
+            let recorder = Recorder {
                 actor: actor.to_owned(),
                 name: name.to_owned(),
-            });
+            };
+            let last = gatherer.last_report(recorder, private_since(&evidence.recordings.gathered));
             if last.await?.map(rfc3339) != awaited.until {
                 return Ok(true);
             }
@@ -329,7 +340,10 @@ impl<S: Source> Fetcher<'_, S> {
             .last()
             .filter(|_| gathered.iter().all(Gathered::is_empty))
         {
-            let watches = self.gatherer(view).watches_of(&newest.tariff.recorded_by).await;
+            let watches = self
+                .gatherer(view)
+                .watches_of(&newest.tariff.recorded_by, private_since(gathered))
+                .await;
             let watches = watches.map_err(BillingError::Source)?;
             reported = LastReports::of(
                 watches.iter().map(|(collector, watch)| (collector, &**watch)),

@@ -8,7 +8,7 @@ use crate::pricing::billed_runs::BilledRuns;
 use crate::pricing::evidence::{Evidence, Recordings};
 use crate::tariff::record::Record;
 use e2l_reader::Source;
-use e2l_usage::{DAY, Interval};
+use e2l_usage::{DAY, Interval, Route};
 use std::collections::BTreeSet;
 
 /// For how long statements mention the runs of a silent collector that an earlier one has given up, in nanoseconds.
@@ -51,6 +51,32 @@ impl<S: Source> Fetcher<'_, S> {
             true => self.read(versions.clone(), &view).await.map(Some),
             false => Ok(None),
         }
+    }
+
+    /// Returns the names of the containers that ran in a statement's period, and that are in no owner's log that it has
+    /// read, because their project label is doubtful.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn doubtful_labels(
+        &self,
+        evidence: &Evidence,
+    ) -> Result<BTreeSet<String>, BillingError<S::Error>> {
+        let (recordings, parameters) = (&evidence.recordings, &evidence.parameters);
+        if recordings.gathered.iter().all(|one| one.private_since.is_none()) {
+            return Ok(BTreeSet::new());
+        }
+        let view = LedgerView {
+            rules: parameters.rules,
+            height: parameters.height,
+            excluded: evidence.excluded.clone(),
+            since_nano: parameters.time.from,
+            closed_nano: i64::MAX,
+            listed_nano: i64::MAX,
+            route: Some(Route::Doubtful),
+        };
+        let doubtful = self.read(recordings.versions.clone(), &view).await?;
+        Ok(doubtful.with_doubtful_labels(parameters.time))
     }
 
     /// Adds to `billed` what the tariff's statements and their corrections bill within `period`, and what its next

@@ -157,7 +157,8 @@ fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'
     let from = run.time.from.saturating_sub(REPORTED_WITHIN);
     let events = container.deciding_events(Interval::new(from, next.max(run.time.from.saturating_add(1))));
     let reports = |event: &&EventRef| match Action::of(&event.action) {
-        Action::Start => true,
+        Action::Start | Action::Running => true,
+        Action::Clock => event.time_nano == run.time.from,
         Action::Die | Action::Inspect => event.time_nano >= run.time.to.saturating_sub(REPORTED_WITHIN),
         _ => false,
     };

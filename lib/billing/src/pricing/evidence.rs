@@ -46,6 +46,11 @@ impl Recordings {
     }
 }
 
+/// Returns the [`Gathered::private_since`] that holds for all of these.
+pub(crate) fn private_since(gathered: &[Gathered]) -> Option<i64> {
+    gathered.iter().map(|one| one.private_since).min().flatten()
+}
+
 /// The issuer's choices for one statement. Everything else follows from the ledger.
 #[derive(Debug, Clone)]
 pub(crate) struct Parameters {

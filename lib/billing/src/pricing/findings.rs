@@ -42,7 +42,7 @@ impl Recordings {
     }
 
     /// Returns the names of the containers that ran within `time`, and that only a doubtful label would select.
-    fn with_doubtful_labels(&self, time: Interval) -> BTreeSet<String> {
+    pub(crate) fn with_doubtful_labels(&self, time: Interval) -> BTreeSet<String> {
         let selected = self.gathered.iter().flat_map(|read| &read.containers);
         let selected = BTreeSet::from_iter(selected.map(|container| &container.id));
         let each = self.gathered.iter().flat_map(|read| {

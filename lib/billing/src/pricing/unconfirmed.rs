@@ -44,9 +44,9 @@ impl Pricing<'_> {
                 .recorded_for(scope)
                 .iter()
                 .filter(|_| scope.terms.tariff.bills == Bills::Highest);
-            let billed = BTreeSet::from_iter(listed.map(|usage| usage.container.begun()));
+            let billed = BTreeSet::from_iter(listed.map(|usage| usage.container.identity()));
             book.recorded_for(scope).iter().filter_map(move |usage| {
-                let bills_doubts = billed.contains(&usage.container.begun());
+                let bills_doubts = billed.contains(&usage.container.identity());
                 Some((usage, unbilled_since(book, usage, scope, bills_doubts)?))
             })
         });

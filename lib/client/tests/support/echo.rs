@@ -50,7 +50,7 @@ fn answer(actor: &str, behaviour: &Behaviour, envelope: bytes::Bytes) -> Option<
     let take_one = |left: u32| left.checked_sub(1);
     if behaviour
         .busy
-        .fetch_update(Ordering::SeqCst, Ordering::SeqCst, take_one)
+        .try_update(Ordering::SeqCst, Ordering::SeqCst, take_one)
         .is_ok()
     {
         let mut busy = refusal(Reason::Busy, "the pool is full");

@@ -1,9 +1,9 @@
 //! A network's authorities and certificates, made with rcgen.
 
+use e2l_identity::crypto_provider;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, PKCS_ED25519, SanType};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig, version::TLS13};
@@ -74,7 +74,7 @@ impl Network {
         &self,
     ) -> tokio_rustls::rustls::ConfigBuilder<ClientConfig, tokio_rustls::rustls::client::WantsClientCert>
     {
-        ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        ClientConfig::builder_with_provider(crypto_provider())
             .with_protocol_versions(&[&TLS13])
             .unwrap()
             .with_root_certificates(Arc::clone(&self.roots))
@@ -82,7 +82,7 @@ impl Network {
 
     /// The configuration of `actor`'s peer.
     pub fn server(&self, actor: &str) -> Arc<ServerConfig> {
-        let provider = Arc::new(default_provider());
+        let provider = crypto_provider();
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&provider))
                 .build()

@@ -114,7 +114,7 @@ fn parse_key(algorithm: Algorithm, pkcs8: &[u8]) -> Option<(Key, Vec<u8>)> {
         }
         Algorithm::EcdsaP256 => {
             let key = p256::ecdsa::SigningKey::from_pkcs8_der(pkcs8).ok()?;
-            let public = key.verifying_key().to_encoded_point(false).as_bytes().to_vec();
+            let public = key.verifying_key().to_sec1_point(false).as_bytes().to_vec();
             Some((Key::P256(key), public))
         }
     }
@@ -148,7 +148,7 @@ impl Signer for Identity {
             Key::P256(key) => {
                 let signature: p256::ecdsa::Signature = key.sign(digest.as_bytes());
                 // Verifiers accept only low-S signatures, which are not malleable.
-                signature.normalize_s().unwrap_or(signature).to_bytes().into()
+                signature.normalize_s().to_bytes().into()
             }
         };
         Signature {

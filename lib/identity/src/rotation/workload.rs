@@ -154,7 +154,7 @@ async fn connect(
             .await;
         match built {
             Ok(source) => return Ok(source),
-            Err(X509SourceError::InitialSyncTimeout) => {
+            Err(X509SourceError::InitialSyncTimeout { .. }) => {
                 let wanted = match id.get() {
                     Some(id) => id.clone(),
                     None => format!("spiffe://{}/ACTOR/{}/NAME", wanted.network, wanted.role),

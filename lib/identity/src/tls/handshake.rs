@@ -35,7 +35,7 @@ pub fn server_config(
     trust: Arc<dyn Trust>,
 ) -> Result<Arc<ServerConfig>, IdentityError> {
     let identity: Presented = identity.into();
-    let provider = provider();
+    let provider = crypto_provider();
     let verifier = Arc::new(MemberVerifier::new(&provider, Some(trust), Accepts::AnyMember));
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&TLS13])?
@@ -67,7 +67,7 @@ fn client_config_with(
     identity: Presented,
     verifier: impl FnOnce(&CryptoProvider) -> MemberVerifier,
 ) -> Result<Arc<ClientConfig>, IdentityError> {
-    let provider = provider();
+    let provider = crypto_provider();
     let verifier = Arc::new(verifier(&provider));
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&TLS13])?
@@ -125,7 +125,12 @@ pub fn introduction_config(
     Ok(IntroductionConfig { tls, identity })
 }
 
-fn provider() -> Arc<CryptoProvider> {
+/// Returns the cryptography of all TLS connections.
+#[expect(
+    deprecated,
+    reason = "rustls prefers aws-lc-rs for post-quantum key exchange, which is a large C library"
+)]
+pub fn crypto_provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 

@@ -9,7 +9,7 @@ mod presented;
 mod refusal;
 mod trust;
 
-pub use handshake::{IntroductionConfig, client_config, introduction_config, server_config};
+pub use handshake::{IntroductionConfig, client_config, crypto_provider, introduction_config, server_config};
 pub use log_limit::LogLimit;
 pub use presented::Presented;
 pub use refusal::CertificateRefused;

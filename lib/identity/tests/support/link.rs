@@ -76,7 +76,7 @@ async fn connect(address: std::net::SocketAddr, config: Arc<ClientConfig>) -> io
 
 /// A client that checks nothing, and shows this certificate, or none.
 pub fn careless(shown: Option<(Vec<u8>, Vec<u8>)>) -> Arc<ClientConfig> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = e2l_identity::crypto_provider();
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
@@ -96,7 +96,7 @@ pub fn careless(shown: Option<(Vec<u8>, Vec<u8>)>) -> Arc<ClientConfig> {
 
 /// A server that checks nobody, and shows this certificate.
 pub fn careless_server((certificate, key): (Vec<u8>, Vec<u8>)) -> Arc<ServerConfig> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = e2l_identity::crypto_provider();
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key));
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])

@@ -32,5 +32,5 @@ pub(crate) fn verify_p256(key: &[u8], digest: &Digest, bytes: &[u8; 64]) -> bool
     };
     // High-S signatures are refused: a malleable signature would give one envelope two digests.
     p256::ecdsa::Signature::from_slice(bytes)
-        .is_ok_and(|s| s.normalize_s().is_none() && key.verify(digest.as_bytes(), &s).is_ok())
+        .is_ok_and(|s| s.normalize_s() == s && key.verify(digest.as_bytes(), &s).is_ok())
 }

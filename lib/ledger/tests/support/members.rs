@@ -87,7 +87,7 @@ impl Signer for Identity {
             Key::Ed25519(key) => ed25519_dalek::Signer::sign(key, digest.as_bytes()).to_bytes(),
             Key::P256(key) => {
                 let signature: p256::ecdsa::Signature = key.sign(digest.as_bytes());
-                signature.normalize_s().unwrap_or(signature).to_bytes().into()
+                signature.normalize_s().to_bytes().into()
             }
         };
         Signature {

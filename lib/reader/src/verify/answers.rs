@@ -1,5 +1,6 @@
 //! Records a source's answers, so that others can replay and verify a read without a peer.
 
+use super::block_bounds::BlockBound;
 use super::pieces::{self, Cutter, Piece};
 use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
 use crate::unproven::Unproven;
@@ -128,6 +129,15 @@ impl Source for Answers {
         }
     }
 
+    async fn last_within(&self, chaincode: &str, log: &[u8], bound: BlockBound) -> Result<u64, Unproven> {
+        let name = |from| (chaincode.to_owned(), log.to_vec(), from);
+        let pages = Vec::from_iter(self.pages.range(name(0)..=name(u64::MAX)));
+        let is_within =
+            |page: &[u8]| LogPageProof::decode(page).is_ok_and(|page| bound.includes_first(&page));
+        let within = &pages[..pages.partition_point(|(_, page)| is_within(page))];
+        Ok(within.last().map_or(0, |((_, _, from), _)| *from))
+    }
+
     async fn config_changes(&self, after: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
         let changes = self.changes.get(&after).into_iter().flatten();
         Ok(changes.cloned().map(Bytes::from).collect())
@@ -153,6 +163,11 @@ impl<S> RecordingSource<S> {
     /// Drops the recorded pages of one log, so that it is fetched again. Use it when the log may have grown.
     pub fn forget(&self, log: &[u8]) {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
+    }
+
+    /// Returns whether a page was recorded of a log whose name `is_meant` accepts.
+    pub fn has_read(&self, is_meant: impl Fn(&[u8]) -> bool) -> bool {
+        self.change(|kept| kept.pages.keys().any(|(_, log, _)| is_meant(log)))
     }
 
     /// Returns the recorded pages, and the configuration changes that `anchor` has verified. The changes that
@@ -181,6 +196,10 @@ impl<S: Source> Source for RecordingSource<S> {
         let page = self.source.log_page(chaincode, log, from, limit).await?;
         self.change(|kept| kept.pages.insert(name, page.to_vec()));
         Ok(page)
+    }
+
+    async fn last_within(&self, chaincode: &str, log: &[u8], bound: BlockBound) -> Result<u64, S::Error> {
+        self.source.last_within(chaincode, log, bound).await
     }
 
     async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, S::Error> {

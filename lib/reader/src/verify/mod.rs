@@ -5,6 +5,7 @@
 //! proof needs them. Most reads are of append-only logs: whole, in ranges, or as a cached [`Summary`].
 
 mod answers;
+mod block_bounds;
 mod chained;
 mod checkpoint;
 mod configurations;
@@ -16,6 +17,7 @@ mod summary;
 mod verifier;
 
 pub use answers::{Answers, RecordingSource};
+pub use block_bounds::BlockBound;
 pub use chained::Chained;
 pub use checkpoint::Checkpoint;
 pub use configurations::{actors_of, learn_changes, learn_changes_from};

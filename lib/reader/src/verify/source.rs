@@ -1,5 +1,6 @@
 //! The interface through which a verifier fetches proofs.
 
+use super::block_bounds::{BlockBound, search};
 use crate::unproven::Unproven;
 use bytes::Bytes;
 use e2l_ledger::{Digest, Member, StateKey};
@@ -42,6 +43,16 @@ pub trait Source: Sync {
         from: u64,
         limit: u32,
     ) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
+
+    /// Returns the position of a log's last entry within `bound`, or 0 if it has none. The answer comes without a proof.
+    fn last_within(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        bound: BlockBound,
+    ) -> impl Future<Output = Result<u64, Self::Error>> + Send {
+        search(self, chaincode, log, bound)
+    }
 
     /// Fetches the first `limit` entries of each log, in the order of the logs. A source may answer only for
     /// the first few logs, or for none.

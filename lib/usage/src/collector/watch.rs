@@ -51,6 +51,8 @@ pub struct Watch {
     hosts: BTreeMap<(i64, usize), Host>,
     /// Estimated memory of the gaps, hosts and inventories, in bytes.
     size: u64,
+    /// If only the later reports were read: the time of the first block that was.
+    read_since: Option<i64>,
     /// Built on first use, and dropped when an event is added.
     index: OnceLock<WatchIndex>,
 }
@@ -84,6 +86,20 @@ impl WatchIndex {
 }
 
 impl Watch {
+    /// Creates a watch for the reports in the blocks from `since_nano` on. `has_earlier` says whether there are others.
+    pub(crate) fn since(since_nano: i64, has_earlier: bool) -> Self {
+        Self {
+            read_since: Some(since_nano),
+            first: has_earlier.then_some(0),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the time before which reports may be missing from this watch, in nanoseconds since the Unix epoch.
+    pub(crate) fn read_since(&self) -> i64 {
+        self.read_since.unwrap_or(i64::MIN)
+    }
+
     /// Adds the collector's next event about itself. Inventory entries are kept only for the container ids
     /// that `wanted` accepts.
     pub fn note(&mut self, event: &Event, wanted: impl Fn(&str) -> bool) {

@@ -4,18 +4,23 @@ use crate::collector::recorder::Recorder;
 use crate::recording::container::Container;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{CREATED, LABELS_FROM, POD_SHARE, REFUSED_AT, RESTART_COUNT, RUN, STEPPED};
+use e2l_ledger::attributes::{
+    ALIVE, CREATED, LABELS_FROM, PAUSED, POD_SHARE, REFUSED_AT, RESTART_COUNT, RESTATED, RUN, STEPPED,
+};
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes that can change, and so are stored for a container's later events too. All other attributes
 /// only repeat those of its first event.
-const CHANGING: [&str; 8] = [
+const CHANGING: [&str; 11] = [
     "name",
     "exitCode",
+    ALIVE,
     CREATED,
+    PAUSED,
     POD_SHARE,
     REFUSED_AT,
     RESTART_COUNT,
+    RESTATED,
     RUN,
     STEPPED,
 ];

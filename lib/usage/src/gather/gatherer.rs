@@ -3,6 +3,7 @@
 use crate::collector::gaps::HostGap;
 use crate::collector::recorder::Recorder;
 use crate::collector::watch::Watch;
+use crate::days::period::PeriodContainers;
 use crate::interval::Interval;
 use crate::metering::usage::Usage;
 use crate::recording::combine;
@@ -12,6 +13,7 @@ use crate::recording::exclusions::Excluded;
 use crate::recording::key::{Filter, Key, label_days};
 use crate::runs::life::Life;
 use e2l_ledger::LogEntry;
+use e2l_ledger::event::logs::Index;
 use e2l_ledger::proof::FinalHeader;
 use e2l_reader::{MemoryUse, Source, Unproven, VerifiedCache, Verifier, actor_of, actors_of};
 use futures::lock::Mutex;
@@ -45,6 +47,30 @@ impl Question<'_> {
     }
 }
 
+/// Where a [`Gatherer`] looks for the containers of a project.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Route {
+    /// In the project's index, like all other containers.
+    Indexes,
+    /// In the owner's log, where that is complete. It says nothing about other customers. Runs before the question's
+    /// period may be missing from the result.
+    Owners {
+        /// Whether it matters which run is a container's first.
+        counts_containers: bool,
+    },
+    /// Only among those whose project label is doubtful, which are in no owner's log.
+    Doubtful,
+}
+
+/// What was read for a [`Question`], before its filter is applied.
+pub(super) struct Read {
+    pub containers: Vec<Container>,
+    pub watches: BTreeMap<Recorder, Arc<Watch>>,
+    pub found: PeriodContainers,
+    pub is_listed: bool,
+    pub without_inventory: Vec<Recorder>,
+}
+
 /// The containers that a [`Question`] selects, with their collectors' reports.
 #[derive(Debug)]
 pub struct Gathered {
@@ -69,6 +95,8 @@ pub struct Gathered {
     /// The collectors for which no inventory near the period was found. If one of their containers ran
     /// without causing an event in the period, it may be missing from the result.
     pub without_inventory: Vec<Recorder>,
+    /// If [`Route::Owners`] has read no collector's history: the start of the question's period.
+    pub private_since: Option<i64>,
     watches: BTreeMap<Recorder, Arc<Watch>>,
 }
 
@@ -156,10 +184,11 @@ pub struct Gatherer<'a, S> {
     /// Entries above this height are ignored, and answers as of a lower height are refused.
     pub(super) up_to: Option<u64>,
     /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
-    closed_nano: i64,
+    pub(super) closed_nano: i64,
     /// Index entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
     pub(super) listed_nano: i64,
     pub(super) excluded: Vec<Excluded>,
+    pub(super) route: Route,
     /// Whether to look for the containers that a collector has been unable to confirm since before the period.
     pub(super) finds_unconfirmed: bool,
     /// The memory that the current question holds, counted against the read limit.
@@ -194,6 +223,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
             excluded: Vec::new(),
+            route: Route::Indexes,
             finds_unconfirmed: true,
             memory: verifier.memory(),
             progress,
@@ -244,6 +274,12 @@ impl<'a, S: Source> Gatherer<'a, S> {
         Self { excluded, ..self }
     }
 
+    /// Sets where the containers of a project are looked for. [`Route::Owners`] needs [`up_to`](Self::up_to), and
+    /// questions with `recorded_by`.
+    pub fn by(self, route: Route) -> Self {
+        Self { route, ..self }
+    }
+
     /// Returns the verifier through which the ledger is read.
     pub fn verifier(&self) -> &'a Verifier<S> {
         self.verifier
@@ -274,27 +310,19 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn gather(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
         self.memory.reset();
-        let lists = question
-            .of
-            .filter(|filter| self.is_listed(filter, question.period))
-            .and_then(Filter::lists);
-        let (mut without_inventory, mut is_listed) = (Vec::new(), false);
-        let mut found;
-        match &lists {
-            Some(lists) => (found, is_listed) = self.listed(lists, question).await?,
-            None => (found, without_inventory) = self.of_period(question).await?,
-        }
-        found.retain(|recorder| question.counts(recorder));
-        let (mut containers, others) = found.split(|one| one.is_whole() && !one.needs_history());
-        self.memory.charge(found.size())?;
-        // Ids from an index belong to recorded containers. Ids from an inventory may be invented, so check
-        // those.
-        let others = match &lists {
-            Some(_) => others,
-            None => self.recorded(others).await?,
+        let of_owner = self.of_owner(question).await?;
+        let is_of_owner = of_owner.is_some();
+        let Read {
+            mut containers,
+            watches,
+            found,
+            is_listed,
+            without_inventory,
+        } = match of_owner {
+            Some(read) => read,
+            None => self.of_histories(question).await?,
         };
-        containers.extend(self.histories(others).await?);
-        let watches = self.watches(&found.recorders, &containers).await?;
+        let is_private = is_of_owner || matches!(self.route, Route::Owners { .. }) && watches.is_empty();
         let is_selected = |container: &Container| {
             let holds = |filter: &Filter| {
                 watches
@@ -325,7 +353,44 @@ impl<'a, S: Source> Gatherer<'a, S> {
             time_nano: as_of.1,
             is_listed,
             without_inventory,
+            private_since: is_private.then_some(question.period.from),
             watches,
+        })
+    }
+
+    /// Finds a question's containers in indexes or daily logs, and reads their histories and their collectors'.
+    async fn of_histories(&self, question: Question<'_>) -> Result<Read, S::Error> {
+        let mut lists = question
+            .of
+            .filter(|filter| self.is_listed(filter, question.period))
+            .and_then(Filter::lists);
+        for list in lists.iter_mut().flatten() {
+            if let (Route::Doubtful, Index::Project(name)) = (self.route, *list) {
+                *list = Index::Doubtful(name);
+            }
+        }
+        let (mut without_inventory, mut is_listed) = (Vec::new(), false);
+        let mut found;
+        match &lists {
+            Some(lists) => (found, is_listed) = self.listed(lists, question).await?,
+            None => (found, without_inventory) = self.of_period(question).await?,
+        }
+        found.retain(|recorder| question.counts(recorder));
+        let (mut containers, others) = found.split(|one| one.is_whole() && !one.needs_history());
+        self.memory.charge(found.size())?;
+        // Ids from an index belong to recorded containers. Ids from an inventory may be invented, so check
+        // those.
+        let others = match &lists {
+            Some(_) => others,
+            None => self.recorded(others).await?,
+        };
+        containers.extend(self.histories(others).await?);
+        Ok(Read {
+            watches: self.watches(&found.recorders, &containers).await?,
+            containers,
+            found,
+            is_listed,
+            without_inventory,
         })
     }
 

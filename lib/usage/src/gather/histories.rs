@@ -5,7 +5,7 @@ use crate::collector::recorder::Recorder;
 use crate::interval::{Interval, limit_probe, merged};
 use crate::recording::container::{Container, EventRef};
 use crate::recording::{duplicates, event_order, reused_ids};
-use crate::runs::life_events::{clock_step, is_sign_of_life};
+use crate::runs::life_events::{clock_step, is_restated, is_sign_of_life};
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Action, LogEntry};
@@ -98,12 +98,9 @@ impl<S: Source> Gatherer<'_, S> {
 
     /// Reads one collector's history of an id, and returns its containers: several if the id was reused.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
-        let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
-            whole(recorder.clone(), id.clone(), entries, duplicates)
-        };
-        let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
+        let of = |entries: &[LogEntry]| whole(recorder.clone(), id.clone(), entries, &BTreeSet::new());
         let mut entries = self.entries(&recorder, &id, &[]).await?;
-        let mut found = of(&entries, &BTreeSet::new())?;
+        let mut found = of(&entries)?;
         // The first pass skipped routine events such as health checks. Where a run is uncertain, they show
         // that the container was still running, so read the history again with those events.
         let skipping = found.iter().filter(|one| one.skipped > 0);
@@ -111,8 +108,22 @@ impl<S: Source> Gatherer<'_, S> {
         if !needed.is_empty() {
             drop(entries);
             entries = self.entries(&recorder, &id, &needed).await?;
-            found = of(&entries, &BTreeSet::new())?;
+            found = of(&entries)?;
         }
+        Ok(self.tidied((&recorder, &id), entries, found)?)
+    }
+
+    /// Returns the containers in a history's `entries`, put in order and without duplicates. `found` is [`whole`] of them.
+    pub(super) fn tidied(
+        &self,
+        (recorder, id): (&Recorder, &str),
+        mut entries: Vec<LogEntry>,
+        mut found: Option<Container>,
+    ) -> Result<Vec<Container>, Unproven> {
+        let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
+            whole(recorder.clone(), id.to_owned(), entries, duplicates)
+        };
+        let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
         let mut uncertainties = found.as_ref().map(Container::uncertain_times);
         let is_reordered = found.as_ref().is_some_and(|all| all.has_refused_event);
         if is_reordered {
@@ -126,7 +137,7 @@ impl<S: Source> Gatherer<'_, S> {
             true => duplicates::positions(&entries)?,
             false => BTreeSet::new(),
         };
-        let parts = match reused_ids::can_be_reused(&id) {
+        let parts = match reused_ids::can_be_reused(id) {
             true => reused_ids::split(&entries, &duplicates)?,
             false => vec![reused_ids::Part {
                 entries: &entries,
@@ -176,7 +187,7 @@ impl<S: Source> Gatherer<'_, S> {
 ///
 /// The events at the positions in `duplicates` are not applied. But such an event can still show that a
 /// collector whose spool was restored from a backup knows of the run.
-fn whole(
+pub(super) fn whole(
     recorder: Recorder,
     id: String,
     entries: &[LogEntry],
@@ -190,11 +201,18 @@ fn whole(
         ))
     });
     let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    let restated = events.iter().position(|(_, event)| is_restated(event));
+    // A restatement is the first record of a run that the entries have no `start` of.
+    let is_first_record =
+        |at: usize, event: &Event| restated == Some(at) && Action::of(&event.action) == Action::Running;
     let deciding = events
         .iter()
         .zip(entries)
-        .filter(|((_, event), _)| USAGE_ACTIONS.contains(&Action::of(&event.action)));
-    let deciding = deciding.map(|((_, event), entry)| EventRef {
+        .enumerate()
+        .filter(|(at, ((_, event), _))| {
+            USAGE_ACTIONS.contains(&Action::of(&event.action)) || is_first_record(*at, event)
+        });
+    let deciding = deciding.map(|(_, ((_, event), entry))| EventRef {
         action: event.action.clone(),
         time_nano: event.time_nano,
         transaction: entry.provenance.transaction,
@@ -203,9 +221,10 @@ fn whole(
     });
     let mut deciding: Vec<EventRef> = deciding.collect();
     deciding.sort_by_key(|event| event.time_nano);
-    let mut placed = events.iter().map(|(_, event)| event).zip(entries);
-    let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
-    let last_sign = last_sign.map(|(event, entry)| (event_order::first_place(entry), event.time_nano));
+    let mut placed = events.iter().map(|(_, event)| event).zip(entries).enumerate();
+    let last_sign = placed
+        .rfind(|(at, (event, _))| is_sign_of_life(&event.action, restated.is_some_and(|first| first < *at)));
+    let last_sign = last_sign.map(|(_, (event, entry))| (event_order::first_place(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
     // After a clock was set, days say nothing about the order.
     if !events.iter().any(|((_, event), _)| clock_step(event).is_some()) {

@@ -7,7 +7,6 @@ use crate::days::period::PeriodContainers;
 use crate::days::summary::is_container;
 use crate::interval::DAY;
 use e2l_ledger::event::Event;
-use e2l_ledger::event::labels::RELABEL_EVERY;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::{LogEntry, StateKey};
@@ -15,11 +14,10 @@ use e2l_reader::Source;
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
 
-/// Maximum age of a running container's last index entry, in nanoseconds. A collector records the container's
-/// labels again every [`RELABEL_EVERY`], which renews the entry. Three days are added: the collector may
-/// check its containers only once a day, its clock may be a day ahead, and the contract indexes a container
-/// only once a day.
-const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
+/// Maximum age of a running container's last index entry, in nanoseconds. A collector of release 0.1.0 renews the entry
+/// every week. Three days are added: the collector may check its containers only once a day, its clock may be a day
+/// ahead, and the contract indexes a container only once a day.
+pub(super) const FILED_WITHIN: i64 = 10 * DAY;
 /// The number of entries in an index's first page. Most indexes are shorter.
 const FIRST_PAGE: u64 = 16;
 

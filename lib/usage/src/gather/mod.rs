@@ -6,6 +6,8 @@
 //! 2. It reads the [`histories`] of the containers that still lack events, skipping [`routine_events`].
 //! 3. It reads their collectors' reports into [`watches`].
 //!
+//! A bill for a project reads the log of its [`owners`] instead, and [`reports`] that name no container.
+//!
 //! Indexes exist for services, projects, names and labels. [`lookup`], [`search`] and [`running`] answer the
 //! other questions: which containers and services have a name, and what runs now.
 
@@ -14,6 +16,8 @@ pub mod gatherer;
 pub mod histories;
 pub mod indexes;
 pub mod lookup;
+pub mod owners;
+pub mod reports;
 pub mod routine_events;
 pub mod running;
 pub mod search;

@@ -50,24 +50,51 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
-    /// Reads the reports of each collector that matches `recorded_by`, which is `ACTOR` or `ACTOR/NAME`.
+    /// Reads the reports of each collector that matches `recorded_by`, which is `ACTOR` or `ACTOR/NAME`. With
+    /// [`private_since`](super::gatherer::Gathered::private_since), it reads copies that name no container, if the
+    /// contract keeps such.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
-    pub async fn watches_of(&self, recorded_by: &str) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
+    pub async fn watches_of(
+        &self,
+        recorded_by: &str,
+        private_since: Option<i64>,
+    ) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
         let mut collectors = self.collectors(e2l_reader::actor_of(recorded_by)).await?;
         collectors.retain(|collector| collector.is(recorded_by));
+        if let Some(since) = private_since {
+            let each = futures::stream::iter(collectors.clone())
+                .map(|one| self.private_watch(one, since, Vec::new()));
+            let watches: Vec<(Recorder, Arc<Watch>)> = each.buffered(AT_ONCE).try_collect().await?;
+            let each = || watches.iter().map(|(_, watch)| watch);
+            // A collector of release 0.1.0 names its host only when it starts.
+            let lacks_host = |watch: &Arc<Watch>| {
+                watch.last_report() >= Some(watch.read_since()) && watch.hosts().is_empty()
+            };
+            if each().any(|watch| watch.last_report().is_some()) && !each().any(lacks_host) {
+                return Ok(watches);
+            }
+        }
         let watches = self.cached_watches(&collectors).await?;
         Ok(collectors.into_iter().zip(watches).collect())
     }
 
     /// Returns the time up to which a collector has reported, in nanoseconds since the Unix epoch; `None` if
-    /// it has never reported.
+    /// it has never reported. `private_since` is as for [`watches_of`](Self::watches_of).
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
-    pub async fn last_report(&self, recorder: Recorder) -> Result<Option<i64>, S::Error> {
-        Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_report())
+    pub async fn last_report(
+        &self,
+        recorder: Recorder,
+        private_since: Option<i64>,
+    ) -> Result<Option<i64>, S::Error> {
+        let (_, watch) = match private_since {
+            Some(since) => self.private_watch(recorder, since, Vec::new()).await?,
+            None => self.watch(recorder, &[], u64::MAX).await?,
+        };
+        Ok(watch.last_report())
     }
 
     /// Reads one collector's reports. Inventory entries are kept only for `containers`, whose events are
@@ -192,6 +219,11 @@ impl<'a> WatchBuilder<'a> {
             height,
             engine_nano: i64::MIN,
         }
+    }
+
+    /// Builds on `watch` instead of an empty one.
+    pub fn on(self, watch: Watch) -> Self {
+        Self { watch, ..self }
     }
 
     /// Adds the history's next entry. Returns the event's time as it was applied, or `None` if the event is

@@ -26,7 +26,7 @@ fn action_of(event: &Event) -> Option<usize> {
     index.filter(|_| event.kind == EventKind::Container)
 }
 
-/// Returns the log positions of the events that repeat earlier ones (docs/spec/billing.md, "Order and
+/// Returns the log positions of the events that repeat earlier ones (docs/spec/runs.md, "Order and
 /// duplicates").
 ///
 /// # Errors

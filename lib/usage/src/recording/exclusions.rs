@@ -96,7 +96,8 @@ mod tests {
                 },
             )
         });
-        let skippable = ExcludedHeights(vec![15..=20]).skippable(listed.into_iter());
+        let skippable =
+            ExcludedHeights(Vec::from_iter(std::iter::once(15..=20))).skippable(listed.into_iter());
         assert!(
             skippable
                 .iter()

@@ -7,7 +7,7 @@ use crate::interval::{Interval, merged, time_of};
 use crate::text::shortened;
 use e2l_ledger::event::Day;
 use e2l_ledger::event::labels::{Placement, is_agreed};
-use e2l_ledger::event::logs::Index;
+use e2l_ledger::event::logs::{Index, Owner};
 use e2l_ledger::proof::Anchor;
 use std::borrow::Cow;
 use std::fmt;
@@ -177,6 +177,14 @@ impl Filter {
             // collectors.
             (Key::Image | Key::Host | Key::Node, _) => return None,
         })
+    }
+
+    /// Returns the owner whose log has all of this filter's containers, if there is one.
+    pub fn owner(&self) -> Option<Owner> {
+        match self.lists()?[..] {
+            [Index::Project(name)] => Some(Owner::of_project(name)),
+            _ => None,
+        }
     }
 
     /// Returns whether the filter selects a container. This check is needed even after an index lookup:

@@ -1,4 +1,4 @@
-//! Derives a container's [`Life`] from its events (docs/spec/billing.md, "Runs").
+//! Derives a container's [`Life`] from its events (docs/spec/runs.md).
 
 mod clock_steps;
 
@@ -8,7 +8,7 @@ use super::limits::LimitHistory;
 use crate::collector::watch::{Loss, Watch};
 use crate::interval::{Interval, LedgerPlace, merged};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{ANY_RUN, CREATED, RESTART_COUNT, RUN, STEPPED};
+use e2l_ledger::attributes::{ALIVE, ANY_RUN, CREATED, PAUSED, RESTART_COUNT, RESTATED, RUN, STEPPED};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
 use std::collections::BTreeMap;
@@ -127,6 +127,8 @@ pub struct LifeEvents {
     /// The times at which the collector, having forgotten a run, found the container still running. If the
     /// container was paused then, a `pause` event with the same time follows.
     found_running: Vec<i64>,
+    /// The times at which a collector that restates has inferred a `start` or restated the run.
+    inspected: Vec<i64>,
     /// Kubernetes's restart count for each run, keyed by the run's start.
     restart_counts: BTreeMap<i64, u32>,
     /// The start of the run that the events have reported last.
@@ -142,11 +144,24 @@ pub struct LifeEvents {
     ending_step: Option<ClockStep>,
     /// If a run went on when the clock was last set: its start, and that moment by the new clock.
     continued: Option<(Moment, i64)>,
+    /// The time of the first event of a collector that [restates](is_restated) the container. From then on probes and
+    /// inventories are no signs of life, because owners' logs lack them.
+    restated_since: Option<i64>,
+    /// Whether the first run is known only from a restatement without an exact start, so that it may have begun earlier.
+    lacks_first_start: bool,
+    /// When the collector has last received a sign of life.
+    heard_nano: i64,
 }
 
 impl LifeEvents {
     /// Adds the container's next event, in ledger order.
     pub fn note(&mut self, event: &Event) {
+        self.alive.extend(
+            event
+                .attributes
+                .get(ALIVE)
+                .and_then(|nano| nano.parse::<i64>().ok()),
+        );
         if event.kind != EventKind::Container {
             if event.observation == Observation::Gap {
                 self.note_gap(event);
@@ -171,9 +186,17 @@ impl LifeEvents {
             }
             Action::Destroy => self.removed = Some(event.time_nano),
             Action::Clock => self.set_clock(event),
+            Action::Running if is_restated(event) => self.restate(event, facts),
             _ => {}
         }
-        if is_sign_of_life(&event.action) {
+        if is_restated(event) {
+            self.restated_since.get_or_insert(event.time_nano);
+            if action != Action::Relabel && event.observation == Observation::Inferred {
+                self.inspected.push(event.received_nano);
+            }
+        }
+        if is_sign_of_life(&event.action, self.restated_since.is_some()) {
+            self.heard_nano = self.heard_nano.max(event.received_nano);
             // Prefer the inspected start: the process may have ended before the container engine reported the
             // start.
             let started = facts.started_nano.filter(|_| action == Action::Start);
@@ -182,8 +205,9 @@ impl LifeEvents {
         }
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
             // Limits that were read during a run apply from the start of that run.
-            let since = facts.started_nano.unwrap_or(event.time_nano);
-            self.limits.note(event, resources, since);
+            let since = facts.started_nano.filter(|_| action != Action::Running);
+            self.limits
+                .note(event, resources, since.unwrap_or(event.time_nano));
         }
         self.after_gap = false;
     }
@@ -304,7 +328,29 @@ impl LifeEvents {
         }
     }
 
+    /// Begins the run that a restatement describes, if the events so far have no run.
+    fn restate(&mut self, event: &Event, facts: &Facts) {
+        if self.eras().any(|era| era.newest.is_some()) {
+            return;
+        }
+        self.begin(Moment::of(facts.started_nano, event));
+        self.lacks_first_start = facts.started_nano.is_none();
+        self.process = event
+            .attributes
+            .get(RUN)
+            .filter(|_| self.names_processes)
+            .cloned();
+        self.pauses
+            .push((event.time_nano, event.attributes.contains_key(PAUSED)));
+    }
+
     fn begin(&mut self, started: Moment) {
+        if std::mem::take(&mut self.lacks_first_start)
+            && let Some(run) = self.current().and_then(|at| self.runs.get_mut(at))
+            && started.nano < run.started.nano
+        {
+            (run.started, self.newest) = (started, Some(started));
+        }
         let earliest = started.nano.saturating_sub(REPORT_DELAY);
         let first = self.runs.partition_point(|run| run.started.nano < earliest);
         let latest = started.nano.saturating_add(REPORT_DELAY);
@@ -453,6 +499,10 @@ impl LifeEvents {
     /// Derives the runs since the clock was last set. `held` is when the id belonged to this container.
     fn runs_by_one_clock(&mut self, id: &str, watch: &Watch, held: RangeInclusive<i64>) -> Life {
         self.extend_first_gap(watch);
+        let held = *held.start()
+            ..=self
+                .restated_since
+                .map_or(*held.end(), |since| since.min(*held.end()));
         // If the container was found running after its removal, ignore the removal. A collector that is
         // connected to the wrong container engine infers false removals.
         self.removed
@@ -595,16 +645,21 @@ impl LifeEvents {
             return Some(unrecorded(ended.saturating_sub(REPORT_DELAY).max(started), ended));
         }
         if let Some(before) = before {
-            // After a lost spool, a probe may be of another process.
-            let found = self
-                .found_running
-                .iter()
+            // After a lost spool, a sign of life may be of another run, until the collector has looked.
+            let looks = self.found_running.iter().chain(&self.inspected);
+            let found = looks
                 .filter(|found| **found < before)
                 .fold(started, |last, found| last.max(*found));
-            let forgotten = watch
-                .loss_within(Interval::new(found, before))
-                .filter(|_| self.names_processes);
-            let alive = self.last_alive((started, forgotten.map_or(before, |loss| loss.time.to)));
+            let alive = match (
+                self.restated_since,
+                watch.loss_within(Interval::new(found, before)),
+            ) {
+                (None, _) => self.last_alive((started, before)),
+                (Some(_), loss) => self.last_alive((found, loss.map_or(before, |loss| loss.time.to))),
+            };
+            if alive < watch.read_since() {
+                return Some(unrecorded(alive, alive));
+            }
             let loss = watch.loss_within(Interval::new(alive, before));
             return Some(loss.map_or_else(
                 || unrecorded(alive, before),
@@ -614,6 +669,10 @@ impl LifeEvents {
         // Not all inventories during an open run are read, so use only the container's own events to find
         // when it last ran.
         let (place, alive) = self.last_sign?;
+        // A run that went on would have been restated since, so an earlier report has ended it.
+        if self.heard_nano < watch.read_since() {
+            return Some(unrecorded(alive.max(started), alive.max(started)));
+        }
         let loss = watch.loss_after(place)?;
         Some(loss.end_of_run(alive.max(started)..=self.open_until(started, watch)))
     }
@@ -717,12 +776,18 @@ impl LifeEvents {
     }
 }
 
-/// Returns whether a container engine reports this action only for a container that has a process.
-pub(crate) fn is_sign_of_life(action: &str) -> bool {
+/// Returns whether an event says that its collector restates the container every day.
+pub(crate) fn is_restated(event: &Event) -> bool {
+    event.kind == EventKind::Container && event.attributes.contains_key(RESTATED)
+}
+
+/// Returns whether an event with this action counts as proof that the container had a process. A probe does not once
+/// the container [`is_restated`].
+pub(crate) fn is_sign_of_life(action: &str, is_restated: bool) -> bool {
     matches!(
         Action::of(action),
         Action::Start | Action::Pause | Action::Unpause | Action::Running | Action::Clock
-    ) || is_probe(action)
+    ) || is_probe(action) && !is_restated
 }
 
 impl Loss {

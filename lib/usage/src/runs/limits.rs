@@ -1,4 +1,4 @@
-//! Derives a container's CPU and memory limits over time (docs/spec/billing.md, "CPU and memory limits").
+//! Derives a container's CPU and memory limits over time (docs/spec/runs.md, "CPU and memory limits").
 
 use super::share::Share;
 use crate::interval::Interval;

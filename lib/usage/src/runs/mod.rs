@@ -1,4 +1,4 @@
-//! Derives a container's runs, pauses and limits from its events (docs/spec/billing.md, "Runs").
+//! Derives a container's runs, pauses and limits from its events (docs/spec/runs.md).
 //!
 //! [`LifeEvents`](life_events::LifeEvents) accumulates one collector's events of one container. Together with
 //! the collector's reports they yield a [`Life`](life::Life). Nothing is guessed: where the events leave

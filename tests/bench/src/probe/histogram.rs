@@ -39,7 +39,6 @@ pub struct Latency {
 }
 
 impl Default for Histogram {
-    #[expect(clippy::expect_used, reason = "only more than five digits are refused")]
     fn default() -> Self {
         Self {
             counts: hdrhistogram::Histogram::new(2).expect("two digits are valid"),

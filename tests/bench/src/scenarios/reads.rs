@@ -12,7 +12,7 @@ use e2l_ledger::event::logs::Recording;
 use e2l_reader::EventRecord;
 use e2l_transport::wire;
 use futures::StreamExt;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::Serialize;
 use std::collections::BTreeSet;

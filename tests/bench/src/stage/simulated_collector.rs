@@ -9,7 +9,7 @@ use e2l_client::{ClientOptions, LedgerClient, Outcome, PeerAddress, SubmitStream
 use e2l_devnet::NetworkDir;
 use e2l_identity::{ExpectedPeer, StaticTrust, client_config};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use rand::RngCore;
+use rand::Rng;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -34,7 +34,7 @@ fn many_runs(random: &mut fastrand::Rng, number: u32, mut now: i64, end: i64) ->
     let project = (PROJECT.0, ["shop", "shop", "blog"][random.usize(0..3)]);
     let limits = Resources {
         nano_cpus: Some(random.i64(0..=8) * 250_000_000).filter(|cpus| *cpus > 0),
-        memory: Some(random.i64(1..=4000) << 20).filter(|_| random.u8(0..8) > 0),
+        memory: (random.u8(0..8) > 0).then(|| random.i64(1..=4000) << 20),
         ..Resources::default()
     };
     let told = |action: &str, time_nano: i64, facts: Option<Facts>| {

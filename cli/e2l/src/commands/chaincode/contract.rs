@@ -78,16 +78,17 @@ pub fn kept() -> Option<PathBuf> {
 
 /// Reads a component or package file, and checks the component as a peer would.
 ///
-/// The path `billing` means the built-in billing contract, unless a file has that name.
+/// The paths `billing` and `eventdb` mean the built-in contracts, unless a file has that name.
 ///
 /// # Errors
 /// The file cannot be read, is a package that was altered, or peers would refuse the component.
 pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
     // Use `is_file` and not `exists`: a directory named `billing` is common, and must not hide the built-in
     // contract.
-    if path == Path::new(e2l_billing::CHAINCODE) && !path.is_file() {
-        let component = ContractFile::Billing.load()?;
-        return Ok((component, None));
+    match path.to_str().filter(|_| !path.is_file()) {
+        Some(e2l_billing::CHAINCODE) => return Ok((ContractFile::Billing.load()?, None)),
+        Some(e2l_usage::EVENTS_CONTRACT) => return Ok((ContractFile::BuiltIn.load()?, None)),
+        _ => {}
     }
     let bytes = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
     if !Package::is_package(&bytes) {

@@ -6,7 +6,7 @@ use crate::session::Session;
 use e2l_identity::{Token, unix_now};
 use e2l_ledger::Digest;
 use e2l_transport::wire;
-use rand::Rng;
+use rand::RngExt;
 use serde::Serialize;
 use std::io::Write;
 use std::time::Duration;

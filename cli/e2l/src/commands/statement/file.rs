@@ -7,6 +7,7 @@ use crate::session::Session;
 use e2l_billing::StatementFile;
 use e2l_billing::focus::{self, Status};
 use e2l_client::LedgerClient;
+use e2l_ledger::event::logs::Recording;
 use e2l_query::{CheckedStatement, Reader};
 use e2l_reader::{RecordingSource, Verifier};
 use std::path::{Path, PathBuf};
@@ -35,6 +36,19 @@ impl<'a> FileReader<'a> {
             cache: None,
             recorded_by: None,
             viewer: self.session.actor(),
+        }
+    }
+
+    /// Warns if a file with the proofs that were read so far says something about other customers.
+    pub fn warn_unless_private(&self) {
+        let is_of_collector =
+            |log: &[u8]| matches!(Recording::of_log(log), Some(Recording::Collector { .. }));
+        if self.verifier.source().has_read(is_of_collector) {
+            self.session.warn(
+                "this file is not private: it has the hosts' addresses, and the ids and start times of other containers on them. \
+                 A private one needs a tariff by `project=`, and an events contract and collectors that are newer than \
+                 release 0.1.0, from ten days before its periods on",
+            );
         }
     }
 }
@@ -67,6 +81,11 @@ impl FromStr for OutFile {
 }
 
 impl OutFile {
+    /// Returns whether the file gets the statement's proofs.
+    pub(super) fn has_proofs(&self) -> bool {
+        !matches!(self, Self::Csv(_))
+    }
+
     /// Writes a statement, with the proofs that `source` has kept while the statement was checked. Returns
     /// a message for the user.
     ///

@@ -74,6 +74,9 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     drop(pricing);
     // Write the file before issuing too, so that nothing is issued if the file cannot be written.
     let mut written = write(args, &source, &draft).await?;
+    if args.out.as_ref().is_some_and(OutFile::has_proofs) {
+        source.warn_unless_private();
+    }
     let checked = match purpose {
         Purpose::Draft => draft,
         Purpose::Issue => {

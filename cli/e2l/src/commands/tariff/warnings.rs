@@ -77,7 +77,11 @@ pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) 
 /// Warns if a new statement has selectors or lines that match nothing, or overlaps the issuer's other tariffs.
 pub async fn check_statement(session: &Session, name: &TariffName, pricing: &Pricing<'_>) -> CliResult<()> {
     let others = other_tariffs(session, name).await?;
-    warn(session, &pricing.findings(&others), "in this period");
+    let (mut findings, live) = (pricing.findings(&others), live_reader(session)?);
+    findings
+        .doubtful_labels
+        .extend(live.of(name).doubtful_labels(pricing.evidence()).await?);
+    warn(session, &findings, "in this period");
     Ok(())
 }
 

@@ -3,6 +3,7 @@
 
 use bollard::BollardRequest;
 use bollard::errors::Error;
+use e2l_identity::crypto_provider;
 use hyper::Response;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
@@ -17,7 +18,6 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 /// Loads `ca.pem`, `cert.pem` and `key.pem` from a directory.
@@ -42,7 +42,7 @@ pub fn load(directory: &Path) -> Result<Arc<ClientConfig>, String> {
     }
     let key = PrivateKeyDer::from_pem_file(path("key.pem")).map_err(|error| fail("key.pem", &error))?;
     let own = certificates("cert.pem")?;
-    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ClientConfig::builder_with_provider(crypto_provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .with_root_certificates(roots)

@@ -13,5 +13,5 @@ pub fn unpack(text: &str) -> Option<Answers> {
     let size = u32::from_le_bytes(*packed.first_chunk()?) as usize;
     (size <= MAX_PROOFS && text.len() <= MAX_TEXT && size / MAX_COMPRESSION_RATIO <= packed.len())
         .then_some(())?;
-    Answers::from_whole(&lz4_flex::decompress_size_prepended(&packed).ok()?)
+    Answers::from_whole(&lz4_flex::block::decompress_size_prepended(&packed).ok()?)
 }

@@ -1,4 +1,4 @@
-//! Keeps a container's times apart when its container engine's clock is set (docs/spec/billing.md, "Clocks").
+//! Keeps a container's times apart when its container engine's clock is set (docs/spec/runs.md, "Clocks").
 //!
 //! The events between two such steps are an *era*. Each era's runs are derived on their own, and a run that goes on
 //! has one part in each.
@@ -56,6 +56,7 @@ impl LifeEvents {
             limits: take(&mut ended.limits),
             earlier: take(&mut ended.earlier),
             names_processes: ended.names_processes,
+            restated_since: ended.restated_since.map(|_| i64::MIN),
             process: ended.process.take(),
             first: Some(now),
             is_from_creation: ended.is_from_creation,

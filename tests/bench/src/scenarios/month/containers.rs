@@ -3,7 +3,7 @@
 
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};
 use rand::rngs::StdRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 
 /// The number of events per container.

@@ -64,6 +64,17 @@ pub const RESTART_COUNT: &str = "event2ledger.restart_count";
 /// names the missing information.
 pub const MISSING: &str = "event2ledger.missing";
 
+/// Attribute of `start`, `running` and `labels`: the collector *restates* the container every day while it runs, in a
+/// `running` event that describes the run in full.
+pub const RESTATED: &str = "event2ledger.restated";
+
+/// Attribute of a `running` event that is present if the container is paused.
+pub const PAUSED: &str = "event2ledger.paused";
+
+/// Attribute of a gap, `start` or `destroy` that follows a run without an end: when that run was last known to go on,
+/// in nanoseconds since the Unix epoch.
+pub const ALIVE: &str = "event2ledger.alive_nano";
+
 /// Returns whether an event's [`IMAGE_LABELS`] is [`UNREAD`].
 pub fn is_image_unread(attributes: &BTreeMap<String, String>) -> bool {
     attributes.get(IMAGE_LABELS).is_some_and(|value| value == UNREAD)
@@ -71,6 +82,10 @@ pub fn is_image_unread(attributes: &BTreeMap<String, String>) -> bool {
 
 /// Returns whether [`IMAGE_LABELS`] lists a label as doubtful.
 pub fn is_doubtful(attributes: &BTreeMap<String, String>, key: &str) -> bool {
-    let keys = attributes.get(IMAGE_LABELS).filter(|keys| *keys != UNREAD);
-    keys.is_some_and(|keys| keys.split(' ').any(|doubtful| doubtful == key))
+    lists_doubt(attributes.get(IMAGE_LABELS).map(String::as_str), key)
+}
+
+/// Like [`is_doubtful`], given the value of [`IMAGE_LABELS`].
+pub fn lists_doubt(image_labels: Option<&str>, key: &str) -> bool {
+    image_labels.is_some_and(|keys| keys != UNREAD && keys.split(' ').any(|doubtful| doubtful == key))
 }

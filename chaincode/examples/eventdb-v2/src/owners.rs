@@ -1,0 +1,1 @@
+../../../eventdb/src/owners.rs

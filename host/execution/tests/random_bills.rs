@@ -1,0 +1,110 @@
+//! Bills of random months with outages, checked by the verifier that was written from the specification.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
+mod host;
+mod tariffs;
+
+use crate::common::deep;
+use crate::common::hosting::{HOUR, Hosting, month};
+use e2l_billing::StatementFile;
+use e2l_ledger::GenesisFile;
+use e2l_ledger::proof::Anchor;
+use e2l_usage::DAY;
+use futures::executor::block_on;
+use host::RandomHost;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// Writes the genesis and the three bills of a random ledger into a directory.
+fn write_bills(seed: u64, directory: &Path) {
+    let mut random = fastrand::Rng::with_seed(seed);
+    let mut versions = tariffs::any_versions(&mut random).into_iter();
+    let mut hosting = Hosting::with(versions.next().unwrap());
+    versions.for_each(|version| hosting.agree_on(version));
+    hosting.now = month(0) - 12 * DAY;
+    let mut host = RandomHost::new(random.fork());
+    std::fs::create_dir_all(directory).unwrap();
+    std::fs::write(
+        directory.join("genesis.json"),
+        serde_json::to_vec(&hosting.genesis_file()).unwrap(),
+    )
+    .unwrap();
+    for until in [month(0) + random.i64(5..20) * DAY, month(1), month(2)] {
+        // An outage can outlast a period, and the next statement then corrects it.
+        host.run_until(&mut hosting, until + DAY + HOUR);
+        let number = hosting.issue(until).number;
+        std::fs::write(
+            directory.join(format!("bill-{number}.html")),
+            hosting.bill(number).1,
+        )
+        .unwrap();
+    }
+}
+
+/// Both verifiers accept each bill in a directory. Returns the number of bills.
+fn verify_bills(directory: &Path) -> usize {
+    let genesis = directory.join("genesis.json");
+    let files = std::fs::read_dir(directory)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let bills = Vec::from_iter(files.filter(|path| *path != genesis));
+    let parsed: GenesisFile = serde_json::from_slice(&std::fs::read(&genesis).unwrap()).unwrap();
+    for bill in &bills {
+        let text = std::fs::read_to_string(bill).unwrap();
+        let (file, anchor) = (
+            StatementFile::parse(&text).unwrap().unwrap(),
+            Anchor::checked(&parsed.genesis),
+        );
+        block_on(e2l_query::verify_bill(&file, &text, Arc::new(anchor), None)).unwrap();
+    }
+    let python = Command::new(repository().join("scripts/python.sh"))
+        .output()
+        .unwrap()
+        .stdout;
+    let mut verifier = Command::new(String::from_utf8(python).unwrap().trim());
+    verifier
+        .arg(repository().join("tests/conformance/bill.py"))
+        .arg(genesis)
+        .args(&bills);
+    let output = verifier.output().unwrap();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+    );
+    bills.len()
+}
+
+fn agree_on(seeds: std::ops::Range<u64>) {
+    deep(|| {
+        let directory = |seed| Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("bills/{seed}"));
+        seeds.clone().for_each(|seed| write_bills(seed, &directory(seed)));
+        seeds.for_each(|seed| assert_eq!(verify_bills(&directory(seed)), 3));
+    });
+}
+
+#[test]
+fn the_second_verifier_agrees_on_random_months() {
+    agree_on(0..6);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_second_verifier_agrees_on_many_random_months() {
+    agree_on(6..100);
+}
+
+/// `E2L_BLESS=1` writes them anew.
+#[test]
+fn the_specifications_bills_verify() {
+    let directory = repository().join("docs/spec/bills");
+    if std::env::var_os("E2L_BLESS").is_some() {
+        deep(|| write_bills(0, &directory));
+    }
+    assert_eq!(verify_bills(&directory), 3);
+}

@@ -1,0 +1,249 @@
+//! Reads a project's containers from one range of its owner's log (docs/spec/billing.md, "What is read").
+
+use super::gatherer::{Gatherer, Question, Read, Route};
+use super::histories::{AT_ONCE, whole};
+use super::indexes::FILED_WITHIN;
+use crate::collector::recorder::Recorder;
+use crate::days::period::PeriodContainers;
+use crate::interval::DAY;
+use e2l_ledger::event::{Event, EventError, EventKind, EventRef, Observation, Subject};
+use e2l_ledger::proof::ConfigVersion;
+use e2l_ledger::{Action, LogEntry};
+use e2l_reader::{BlockBound, ENTRY_BYTES, Source, Unproven, actor_of};
+use futures::{StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns the time of the first block that can concern a period from `since_nano` on. A running container is restated
+/// every day, its collector's clock may be a day ahead, and one day is spare.
+pub(super) fn range_start(since_nano: i64) -> i64 {
+    since_nano.saturating_sub(3 * DAY)
+}
+
+/// The entries of a range, sorted out.
+#[derive(Default)]
+struct Sorted {
+    /// Each container's events, by id and collector.
+    events: BTreeMap<String, BTreeMap<Recorder, Vec<LogEntry>>>,
+    /// All collectors, each with its entries that name unconfirmed runs.
+    doubts: BTreeMap<Recorder, Vec<LogEntry>>,
+}
+
+impl Sorted {
+    fn add(&mut self, recorder: Recorder, mut entry: LogEntry) -> Result<(), Unproven> {
+        let doubts = self.doubts.entry(recorder.clone()).or_default();
+        let subject = named(&entry).map_or_else(|| glance(&entry).map(|event| event.subject), Ok)?;
+        match subject {
+            Subject::Container(id) => {
+                let history = self
+                    .events
+                    .entry(id.to_owned())
+                    .or_default()
+                    .entry(recorder)
+                    .or_default();
+                entry.position = history.len() as u64;
+                history.push(entry);
+            }
+            _ => doubts.push(entry),
+        }
+        Ok(())
+    }
+}
+
+/// Returns the container whose id an entry has in place of a large event.
+fn named(entry: &LogEntry) -> Option<Subject<'_>> {
+    Subject::of(std::str::from_utf8(&entry.value).ok()?).filter(|id| matches!(id, Subject::Container(_)))
+}
+
+fn glance(entry: &LogEntry) -> Result<EventRef<'_>, Unproven> {
+    Ok(EventRef::of(&entry.value).unwrap_or(Err(EventError::Missing("event")))?)
+}
+
+/// What a range says about one collector's recording of a container.
+enum Extent {
+    /// All, from its creation on.
+    Whole,
+    /// All that concerns the period.
+    Enough,
+    /// Only that it did not run in the period.
+    Nothing,
+    /// Too little, so that its history must be read.
+    Lacking,
+}
+
+impl Extent {
+    fn of(entries: &[LogEntry], since_nano: i64, counts_containers: bool) -> Result<Self, Unproven> {
+        if entries.iter().any(|entry| named(entry).is_some()) {
+            return Ok(Self::Lacking);
+        }
+        let (mut first, mut is_running_before, mut is_of_period) = (None, false, false);
+        for entry in entries {
+            let event = glance(entry)?;
+            let (action, is_before) = (
+                Action::of(event.action),
+                entry.provenance.block_time_nano < since_nano,
+            );
+            if action == Action::Destroy {
+                continue;
+            }
+            if first.is_none() && event.kind == EventKind::Container {
+                if action == Action::Create {
+                    return Ok(Self::Whole);
+                }
+                first = Some(entry);
+            }
+            is_of_period |= !is_before;
+            is_running_before |= matches!(action, Action::Start | Action::Running)
+                && is_before
+                && event.time_nano < since_nano;
+        }
+        let is_started_again = |event: Event| {
+            let has_limits = event.facts.is_some_and(|facts| facts.resources.is_some());
+            Action::of(&event.action) == Action::Start
+                && event.observation == Observation::Observed
+                && has_limits
+        };
+        let first = first.map(|entry| Event::decode(&entry.value)).transpose()?;
+        Ok(
+            match is_running_before || !counts_containers && first.is_some_and(is_started_again) {
+                true => Self::Enough,
+                false if is_of_period => Self::Lacking,
+                false => Self::Nothing,
+            },
+        )
+    }
+}
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Reads a question's containers from their owner's log; `None` if that is not the route, or the log may lack some.
+    pub(super) async fn of_owner(&self, question: Question<'_>) -> Result<Option<Read>, S::Error> {
+        let owner = question.of.and_then(|filter| filter.owner());
+        let (Route::Owners { counts_containers }, Some(owner), Some(recorded_by)) =
+            (self.route, owner, question.recorded_by)
+        else {
+            return Ok(None);
+        };
+        let (actor, since) = (actor_of(recorded_by), question.period.from);
+        let incomplete = self.last_entry(&owner.incomplete(actor), u64::MAX).await?;
+        let opened = incomplete.as_ref().map(|entry| entry.provenance.height);
+        let lacks_until = incomplete.and_then(|entry| Some(i64::from_be_bytes(entry.value.try_into().ok()?)));
+        let Some(lacks_until) =
+            lacks_until.filter(|until| *until == 0 || *until < since.saturating_sub(FILED_WITHIN))
+        else {
+            return Ok(None);
+        };
+        let (before, entries) = self.range(&owner.log(actor), since).await?;
+        let mut heights = Vec::from_iter(before.iter().chain(&entries).map(|entry| entry.provenance.height));
+        heights.extend(opened.filter(|_| heights.is_empty()));
+        if !self.is_kept_by_each_contract(&heights) {
+            self.memory.reset();
+            return Ok(None);
+        }
+        let mut sorted = Sorted::default();
+        for entry in entries {
+            let recorder = Recorder::from(&*entry.provenance.sender);
+            if question.counts(&recorder) && !self.is_excluded(&entry) {
+                sorted.add(recorder, entry)?;
+            }
+        }
+        self.memory.reset();
+        let (mut containers, mut lacking) = (Vec::new(), BTreeSet::new());
+        for (id, recordings) in sorted.events {
+            // Only histories show which collector has recorded a container first.
+            let is_shared = recordings.len() > 1;
+            let is_listed = |entry: &LogEntry| entry.provenance.block_time_nano <= self.listed_nano;
+            for (recorder, entries) in recordings
+                .into_iter()
+                .filter(|(_, entries)| entries.iter().any(is_listed))
+            {
+                match (Extent::of(&entries, since, counts_containers)?, is_shared) {
+                    (Extent::Whole, _) | (Extent::Enough, false) => {
+                        let found = whole(recorder.clone(), id.clone(), &entries, &BTreeSet::new())?;
+                        containers.extend(self.tidied((&recorder, &id), entries, found)?);
+                    }
+                    (Extent::Nothing, false) => {}
+                    _ => lacking.extend([(recorder, id.clone())]),
+                }
+            }
+        }
+        containers.extend(self.histories(lacking).await?);
+        let watches = futures::stream::iter(sorted.doubts)
+            .map(|(recorder, doubts)| self.private_watch(recorder, since, doubts));
+        Ok(Some(Read {
+            containers,
+            watches: watches.buffered(AT_ONCE).try_collect().await?,
+            found: PeriodContainers::within(question.period),
+            is_listed: before.is_none() && lacks_until == 0,
+            without_inventory: Vec::new(),
+        }))
+    }
+
+    /// Returns whether each events contract since the first of these ascending heights has appended at one of them. The
+    /// actors can replace the contract by one that keeps no owners' logs.
+    fn is_kept_by_each_contract(&self, heights: &[u64]) -> bool {
+        let versions = self.verifier.anchor().versions();
+        let digest = |version: &ConfigVersion| {
+            let mut contracts = version.config.chaincodes.iter();
+            contracts
+                .find(|one| one.name == self.chaincode)
+                .map(|one| one.digest)
+        };
+        let same = versions.chunk_by(|one, next| digest(one) == digest(next));
+        let starts = same.filter_map(|same| Some(same.first()?.from));
+        let starts =
+            Vec::from_iter(starts.filter(|from| Some(from) > heights.first() && Some(*from) <= self.up_to));
+        let ends = starts.iter().skip(1).chain([&u64::MAX]);
+        starts.iter().zip(ends).all(|(from, to)| {
+            let next = heights.get(heights.partition_point(|height| height < from));
+            next.is_some_and(|height| height < to)
+        })
+    }
+
+    pub(super) fn is_excluded(&self, entry: &LogEntry) -> bool {
+        self.excluded.iter().any(|one| one.covers(&entry.provenance))
+    }
+
+    fn visible(&self) -> BlockBound {
+        BlockBound {
+            height: self.up_to.unwrap_or(u64::MAX),
+            time_nano: self.closed_nano,
+        }
+    }
+
+    /// Reads a log's entries that can concern a period from `since_nano` on, and the last one before them.
+    pub(super) async fn range(
+        &self,
+        log: &[u8],
+        since_nano: i64,
+    ) -> Result<(Option<LogEntry>, Vec<LogEntry>), S::Error> {
+        let (until, mut entries) = (self.visible(), Vec::new());
+        let after = BlockBound {
+            time_nano: range_start(since_nano).saturating_sub(1).min(until.time_nano),
+            ..until
+        };
+        let keep = |entry: LogEntry| {
+            let size = ENTRY_BYTES + entry.value.len() as u64;
+            entries.push(entry);
+            self.memory.charge(size)
+        };
+        let (before, block) = self
+            .verifier
+            .log_between(self.chaincode, log, [after, until], keep)
+            .await?;
+        self.check_age(&block)?;
+        Ok((before, entries))
+    }
+
+    /// Reads a log's last entry up to a height.
+    pub(super) async fn last_entry(&self, log: &[u8], height: u64) -> Result<Option<LogEntry>, S::Error> {
+        let until = BlockBound {
+            height: height.min(self.visible().height),
+            ..self.visible()
+        };
+        let (last, block) = self
+            .verifier
+            .log_between(self.chaincode, log, [until; 2], |_| Ok(()))
+            .await?;
+        self.check_age(&block)?;
+        Ok(last)
+    }
+}
