@@ -512,7 +512,11 @@ class Recording:
         self.collector, self.id, self.read = collector, events[0].id, read
         self.holes = holes(read) if is_history else []
         if not any(event.action == "clock" and event.step for event in events):
-            events = sorted(events, key=lambda event: min(event.time // DAY, event.block // DAY + 1))
+            days = [min(event.time // DAY, event.block // DAY + 1) for event in events]
+            at = next((at for at, event in enumerate(events) if event.action in ("start", "running")), 0)
+            if events[at].action == "running" and events[at].has("restated"):
+                days[at:] = [max(day, days[at]) for day in days[at:]]
+            events = [event for _, event in sorted(zip(days, events), key=lambda pair: pair[0])]
         self.events = [event for event in events if not (event.is_gap and event.kind == "delayed")]
         self.created = next((event.own("created") for event in events if event.has("created")), None)
         self.is_restated = any(event.has("restated") for event in events)

@@ -71,7 +71,7 @@ class Era:
         elif is_restatement and not self.runs:
             run = self.begin(event.started or event.time, event.started is not None)
             self.restated_run = None if run.has_exact_start else run
-            self.marks.append((run.start, True, event.has("paused")))
+            self.marks.append((event.time, True, event.has("paused")))
         elif event.action in ("die", "inspect"):
             self.finish(event)
         elif event.action in ("pause", "unpause"):

@@ -182,6 +182,19 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
+/// A range can begin with a restatement, which stands for the run's `start`. That `start` may be recorded again after a
+/// lost spool, and its day must not put it first.
+fn keep_restatement_first(events: &mut [(Day, Event)]) {
+    let begins = |event: &Event| matches!(Action::of(&event.action), Action::Start | Action::Running);
+    let mut rest = events.iter_mut().skip_while(|(_, event)| !begins(event));
+    if let Some((first, event)) = rest.next()
+        && Action::of(&event.action) == Action::Running
+        && is_restated(event)
+    {
+        rest.for_each(|(day, _)| *day = (*first).max(*day));
+    }
+}
+
 /// Builds a container from its whole history; `None` if the history is empty. Events are applied day by day,
 /// as when the daily logs are read.
 ///
@@ -200,7 +213,8 @@ pub(super) fn whole(
             limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
-    let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    let mut events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    keep_restatement_first(&mut events);
     let restated = events.iter().position(|(_, event)| is_restated(event));
     // A restatement is the first record of a run that the entries have no `start` of.
     let is_first_record =
