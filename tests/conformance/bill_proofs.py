@@ -720,7 +720,8 @@ class View:
         self.range_start = self.since - 3 * DAY
         self.collectors: dict[str, Collector] = {}
         self.recordings: dict[tuple[str, str], list[Recording]] = {}  # by collector and id
-        selectors = list(dict.fromkeys(selector for version in issue.versions for selector in version.selectors))
+        current = [version for version, after in pairwise(issue.versions) if after.since > self.since] + [issue.versions[-1]]
+        selectors = list(dict.fromkeys(selector for version in current for selector in version.selectors))
         projects = [project_of(selector) for selector in selectors]
         owners = {project: self.owners_log(project) for project in projects if project and all(projects)}
         self.owned = [event for events in owners.values() for event in events or []]
@@ -755,10 +756,11 @@ class View:
     def last(self, name: str | bytes) -> Entry | None:
         return next(self.ledger.backwards(name, self.height, self.closing), None)
 
+    def is_excluded(self, event: Event) -> bool:
+        return any(by in (self.actor, event.collector) and first <= event.entry.height <= last for by, first, last in self.exclusions)
+
     def events(self, entries: Iterable[Entry]) -> list[Event]:
-        events = (event for event in map(Event, entries) if not any(
-            by in (self.actor, event.collector) and first <= event.entry.height <= last for by, first, last in self.exclusions))
-        return sorted(events, key=lambda event: event.place)
+        return sorted((event for event in map(Event, entries) if not self.is_excluded(event)), key=lambda event: event.place)
 
     def history(self, name: str) -> list[Event]:
         return self.events(self.log(name, routine=self.ledger.stretches(name)))
@@ -780,7 +782,8 @@ class View:
         lowest = (first or self.last(b"owner/" + owner) or incomplete).height
         replaced = [height for height in self.ledger.replacements() if lowest < height <= self.height]
         if all(any(since <= entry.height < until for entry in entries) for since, until in pairwise([*replaced, EVER])):
-            return self.events(entries)
+            excluded = [event for event in map(Event, entries) if self.is_excluded(event) and "/collector/" not in event.id]
+            return self.events(entries) + [Event(event.entry._replace(value=event.id.encode())) for event in excluded]
         return None
 
     def collector_from_history(self, name: str) -> Collector:
@@ -838,11 +841,12 @@ class View:
                 first, is_alone = next((event for event in told if event.is_container), None), len(recordings) == 1
                 was_running = any(event.action in ("start", "running") and max(event.time, event.block) < self.since for event in told)
                 is_started = first and first.action == "start" and not first.is_inferred and first.resources is not None
-                is_enough = first and first.action == "create" or is_alone and (was_running or is_started and not counts_containers)
-                is_large = any(event.is_only_id for event in events)
-                if is_enough and not is_large:
+                is_begun = is_alone and (was_running or is_started and not counts_containers)
+                is_described = first and "image" in first.attributes and not first.has("missing") and first.own("image_labels") != "unread"
+                is_only_id = any(event.is_only_id for event in events)
+                if not is_only_id and (first and first.action == "create" or is_begun and is_described):
                     self.add(self.collectors[name], events, is_history=False)
-                elif is_large or not is_alone or any(event.block >= self.since for event in told):
+                elif is_only_id or is_begun or not is_alone or any(event.block >= self.since for event in told):
                     self.add(self.collectors[name], self.history(f"container/{name}/{container}"), is_history=True)
 
     def read_all_collectors(self) -> None:

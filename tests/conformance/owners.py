@@ -47,11 +47,13 @@ def file(space: Space, event: Event, argument: bytes, place: tuple[bytes, int], 
     stored = (place[1] > 0 and space.get(key)) or b""
     day, known = stored[:DAY_BYTES], stored[DAY_BYTES:]
     describes = event["kind"] == 0 and "image" in event["attributes"]
-    decides = describes and (not known or (known[0] == 1 and action == "labels"))
-    current = ownership(event["attributes"]) if decides else known
+    own = ownership(event["attributes"])
+    is_other = action in ("create", "running") and own[0] == 0 and own[1:] not in (b"", known[1:])
+    decides = describes and (not known or (known[0] == 1 and action == "labels") or is_other)
+    current = own if decides else known
     copied = argument if len(argument) <= 32768 else event["actor_id"].encode()
     if known[1:] and known[1:] != current[1:]:
-        space.append(b"owner/%s/%s" % (actor, known[1:]), copied)
+        space.append(b"owner/%s/%s" % (actor, known[1:]), copied if action == "labels" else event["actor_id"].encode())
     if current[1:] and (decides or event["observation"] == GAP or action in ACTIONS):
         log = b"owner/%s/%s" % (actor, current[1:])
         for value in [*([] if known else gaps_before(space, *place)), copied]:

@@ -46,6 +46,18 @@ impl Ownership {
             is_provisional: image_labels == Some(UNREAD) || event.attribute(MISSING).is_some(),
         }
     }
+
+    /// Returns the new ownership, if an event that describes a container decides on one.
+    fn decided_by(event: &EventRef, known: Option<&Self>) -> Option<Self> {
+        match (known, event.action) {
+            (None, _) => Some(Self::of(event)),
+            (Some(known), RELABEL_ACTION) if known.is_provisional => Some(Self::of(event)),
+            // The id was reused after a lost `destroy`, or a forged event has named another owner.
+            (Some(known), "create" | "running") => Some(Self::of(event))
+                .filter(|own| own.owner.is_some() && !own.is_provisional && own.owner != known.owner),
+            _ => None,
+        }
+    }
 }
 
 /// What the state has of a container until it is removed.
@@ -103,9 +115,8 @@ pub fn note(context: &CallContext, event: &EventRef, (history, position): (&[u8]
     let known = filed.ownership.as_ref();
     // An event that carries the container's attributes always includes the image, with every container engine.
     let describes = is_of_container && event.attribute(IMAGE).is_some();
-    let decides =
-        describes && known.is_none_or(|known| known.is_provisional && event.action == RELABEL_ACTION);
-    let decided = decides.then(|| Ownership::of(event));
+    let decided = describes.then(|| Ownership::decided_by(event, known)).flatten();
+    let decides = decided.is_some();
     let ownership = decided.as_ref().or(known);
     let [former, owner] = [known, ownership].map(|one| one?.owner.as_ref());
     let copied = if length <= MAX_COPIED {
@@ -114,7 +125,13 @@ pub fn note(context: &CallContext, event: &EventRef, (history, position): (&[u8]
         event.id_span()
     };
     if let Some(former) = former.filter(|former| Some(*former) != owner) {
-        logs::append_argument(&former.log(&context.actor), copied.0, copied.1);
+        // A `labels` says all that the former owner needs. Otherwise its bills read the history.
+        let (from, length) = if event.action == RELABEL_ACTION {
+            copied
+        } else {
+            event.id_span()
+        };
+        logs::append_argument(&former.log(&context.actor), from, length);
     }
     let is_billed =
         decides || event.observation == Observation::Gap || BILLED_ACTIONS.contains(&event.action);

@@ -4,7 +4,7 @@
 use super::known::Container;
 use super::{Inspected, Known, Phase, RunMark, inferred};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{ALIVE, MISSING, PAUSED, RESTART_COUNT, RESTATED, RUN};
+use e2l_ledger::attributes::{ALIVE, PAUSED, RESTART_COUNT, RESTATED, RUN};
 use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventKind, Facts};
 use e2l_usage::DAY;
@@ -16,9 +16,7 @@ pub fn is_restatement_due(last_nano: i64, now_nano: i64) -> bool {
 
 /// Returns the restatement of a container whose record agrees with its inspection, if it runs and one is due.
 pub(super) fn due(known: &Known, entry: &Container, seen: &Inspected, now_nano: i64) -> Option<Event> {
-    // Without its pod's labels, a bill that begins with this event would not select the container.
-    let lacks_labels = seen.labels.contains_key(MISSING) && !entry.lacks_description;
-    if !entry.phase.is_alive() || !is_restatement_due(entry.stated_nano, now_nano) || lacks_labels {
+    if !entry.phase.is_alive() || !is_restatement_due(entry.stated_nano, now_nano) {
         return None;
     }
     let facts = Facts {

@@ -157,12 +157,13 @@ fn nothing_is_said_of_what_was_read() {
 }
 
 #[test]
-fn a_running_container_is_restated_every_day_even_if_its_image_is_unread() {
+fn a_running_container_is_restated_every_day_even_if_its_image_and_pod_are_unread() {
     let (mut known, mut model) = life(&["start"], 2);
+    let unread = [(IMAGE_LABELS, "unread"), (e2l_ledger::attributes::MISSING, "pod")];
     model
         .state
         .labels
-        .insert(IMAGE_LABELS.to_owned(), "unread".to_owned());
+        .extend(unread.map(|(key, value)| (key.to_owned(), value.to_owned())));
     let later = Context {
         now_nano: CONTEXT.now_nano + e2l_usage::DAY,
         ..CONTEXT

@@ -77,6 +77,20 @@ fn assert_complete(hosting: &Hosting, file: &StatementFile) {
     block_on(verify_bill(file, "", anchor, None)).unwrap();
 }
 
+/// Both sides exclude what the provider has recorded from a height on.
+fn exclude_since(hosting: &mut Hosting, first: u64) {
+    let exclusion = Exclusion {
+        recorded_by: "provider".to_owned(),
+        first,
+        last: hosting.height(),
+    };
+    for actor in ["provider", "user"] {
+        hosting
+            .say(actor, TariffAction::Exclude(exclusion.clone()))
+            .unwrap();
+    }
+}
+
 #[test]
 fn a_bill_has_nothing_of_other_customers_and_no_address() {
     deep(|| {
@@ -309,6 +323,72 @@ fn the_largest_events_are_billed_privately() {
 }
 
 #[test]
+fn an_exclusion_undoes_a_forged_change_of_the_owner() {
+    deep(|| {
+        let mut hosting = Hosting::with(one_euro(&[Unit::Hour]));
+        hosting.wait_until(month(0));
+        ["db", "web"].into_iter().for_each(|name| hosting.start(name));
+        let first = hosting.height() + 1;
+        for name in ["db", "web"] {
+            hosting.submit(
+                Host::First,
+                &of_project("other", life(name, month(0), month(0)))[..1],
+            );
+        }
+        exclude_since(&mut hosting, first);
+        hosting.now += 5 * HOUR;
+        hosting.submit(Host::First, &[of_run("db", "die", (month(0), hosting.now))]);
+        let totals = [1, 2].map(|number| hosting.issue(month(number)).total);
+        assert_eq!(totals, ["677.00", "743.00"]);
+    });
+}
+
+#[test]
+fn a_container_whose_pod_is_unread_for_days_is_billed() {
+    deep(|| {
+        let mut hosting = Hosting::with(one_euro(&[Unit::Hour]));
+        let started = month(0) - 20 * DAY;
+        hosting.wait_until(started);
+        hosting.submit(Host::First, &life("web", started, 0)[..2]);
+        hosting.wait_until(month(0) - HOUR);
+        let mut running = with(of_run("web", "running", (0, hosting.now)), &[(MISSING, "pod")]);
+        running.attributes.remove(COMPOSE_PROJECT);
+        hosting.submit(Host::First, &[running]);
+        hosting.wait_until(month(1));
+        let file = hosting.file(month(1));
+        assert_eq!((&*file.statement.total, is_private(&file)), ("672.00", true));
+    });
+}
+
+#[test]
+fn a_replaced_version_by_another_selector_leaves_later_bills_private() {
+    deep(|| {
+        let by_project = one_euro(&[Unit::Hour]);
+        let mut hosting = Hosting::with(Tariff {
+            containers: vec!["container=web".to_owned()],
+            ..by_project.clone()
+        });
+        hosting.agree_on(Tariff {
+            version: 2,
+            from: "2027-03-01".to_owned(),
+            ..by_project
+        });
+        hosting.wait_until(month(0));
+        hosting.start("web");
+        let each = [1, 2, 3].map(|number| {
+            hosting.wait_until(month(number) + HOUR);
+            let file = hosting.file(month(number));
+            (hosting.issue(month(number)).total, is_private(&file))
+        });
+        let expected = [("672.00", false), ("743.00", false), ("720.00", true)];
+        assert_eq!(
+            each,
+            expected.map(|(total, is_private)| (total.to_owned(), is_private))
+        );
+    });
+}
+
+#[test]
 fn another_collector_cannot_come_first_in_the_range_of_an_older_run() {
     deep(|| {
         let mut hosting = Hosting::with(one_euro(&[Unit::Hour]));
@@ -330,16 +410,7 @@ fn an_excluded_heartbeat_carries_no_run() {
         hosting.wait_until(month(0) + HOUR);
         let first = hosting.height() + 1;
         hosting.wait_until(month(0) + 5 * HOUR);
-        let exclusion = Exclusion {
-            recorded_by: "provider".to_owned(),
-            first,
-            last: hosting.height(),
-        };
-        for actor in ["provider", "user"] {
-            hosting
-                .say(actor, TariffAction::Exclude(exclusion.clone()))
-                .unwrap();
-        }
+        exclude_since(&mut hosting, first);
         assert_eq!(hosting.file(hosting.now).statement.total, "1.00");
     });
 }

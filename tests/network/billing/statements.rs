@@ -1,11 +1,11 @@
 //! Tariffs and statements: agreed on, issued, checked with no peer, disputed and accepted.
 
 mod dates;
+mod disclosure;
 mod duplicates;
 mod fast_clocks;
 mod foreign;
 mod forged_tasks;
-mod fractions;
 mod intruders;
 mod later_changes;
 mod limits;

@@ -141,16 +141,21 @@ impl<'a, S: Source> Fetcher<'a, S> {
             .excluding(view.excluded.iter().map(excluded_events).collect())
     }
 
-    /// Reads the containers that any of the `versions` selects.
+    /// Reads the containers that any of the `versions` selects, unless it was replaced before the time that is read.
     pub(super) async fn read(
         &self,
         versions: Vec<Terms>,
         view: &LedgerView,
     ) -> Result<Recordings, BillingError<S::Error>> {
-        let (mut selectors, mut since) = (Vec::new(), view.since_nano);
-        for terms in &versions {
+        let each = versions
+            .iter()
+            .map(|terms| terms.reaches_back_to(view.since_nano));
+        let (mut selectors, since) = (Vec::new(), each.fold(view.since_nano, i64::min));
+        for (at, terms) in versions.iter().enumerate() {
             self.check_recorder(terms)?;
-            since = since.min(terms.reaches_back_to(view.since_nano));
+            if view.rules != Rules::V1 && versions.get(at + 1).is_some_and(|next| next.from <= since) {
+                continue;
+            }
             for filter in &terms.containers {
                 let selector = (actor_of(&terms.tariff.recorded_by), filter);
                 selectors.extend((!selectors.contains(&selector)).then_some(selector));

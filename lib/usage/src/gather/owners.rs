@@ -6,6 +6,7 @@ use super::indexes::FILED_WITHIN;
 use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::interval::DAY;
+use e2l_ledger::attributes::{MISSING, is_image_unread};
 use e2l_ledger::event::{Event, EventError, EventKind, EventRef, Observation, Subject};
 use e2l_ledger::proof::ConfigVersion;
 use e2l_ledger::{Action, LogEntry};
@@ -31,8 +32,7 @@ struct Sorted {
 impl Sorted {
     fn add(&mut self, recorder: Recorder, mut entry: LogEntry) -> Result<(), Unproven> {
         let doubts = self.doubts.entry(recorder.clone()).or_default();
-        let subject = named(&entry).map_or_else(|| glance(&entry).map(|event| event.subject), Ok)?;
-        match subject {
+        match subject(&entry)? {
             Subject::Container(id) => {
                 let history = self
                     .events
@@ -49,7 +49,11 @@ impl Sorted {
     }
 }
 
-/// Returns the container whose id an entry has in place of a large event.
+fn subject(entry: &LogEntry) -> Result<Subject<'_>, Unproven> {
+    named(entry).map_or_else(|| glance(entry).map(|event| event.subject), Ok)
+}
+
+/// Returns the container whose id an entry has in place of an event. Its history must then be read.
 fn named(entry: &LogEntry) -> Option<Subject<'_>> {
     Subject::of(std::str::from_utf8(&entry.value).ok()?).filter(|id| matches!(id, Subject::Container(_)))
 }
@@ -103,9 +107,15 @@ impl Extent {
                 && has_limits
         };
         let first = first.map(|entry| Event::decode(&entry.value)).transpose()?;
+        let is_described = first.as_ref().is_some_and(|Event { attributes, .. }| {
+            attributes.contains_key("image")
+                && !attributes.contains_key(MISSING)
+                && !is_image_unread(attributes)
+        });
         Ok(
             match is_running_before || !counts_containers && first.is_some_and(is_started_again) {
-                true => Self::Enough,
+                true if is_described => Self::Enough,
+                true => Self::Lacking,
                 false if is_of_period => Self::Lacking,
                 false => Self::Nothing,
             },
@@ -139,9 +149,16 @@ impl<S: Source> Gatherer<'_, S> {
             return Ok(None);
         }
         let mut sorted = Sorted::default();
-        for entry in entries {
+        for mut entry in entries {
             let recorder = Recorder::from(&*entry.provenance.sender);
-            if question.counts(&recorder) && !self.is_excluded(&entry) {
+            if self.is_excluded(&entry) {
+                // An excluded event may have sent the container's true ones to another owner's log.
+                let Subject::Container(id) = subject(&entry)? else {
+                    continue;
+                };
+                entry.value = id.as_bytes().to_vec();
+            }
+            if question.counts(&recorder) {
                 sorted.add(recorder, entry)?;
             }
         }

@@ -106,9 +106,9 @@ mod tests {
     #[test]
     fn a_parquet_file_that_makes_the_library_panic_is_called_damaged() {
         let file = packed("optional");
-        let mut errors = (0..file.len()).rev().filter_map(|at| {
+        let mut errors = (0..file.len() * 8).rev().filter_map(|bit| {
             let mut file = file.clone();
-            file[at] ^= 1;
+            file[bit / 8] ^= 1 << (bit % 8);
             parquet_records(file, 0).err()
         });
         assert!(errors.any(|error| error.to_string().contains("the file is damaged")));
