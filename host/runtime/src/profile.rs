@@ -2,7 +2,7 @@
 
 use crate::limits::CallLimits;
 use wasmparser::WasmFeatures;
-use wasmtime::{Config, OptLevel, Strategy};
+use wasmtime::{Config, OperatorCost, OptLevel, Strategy};
 
 /// Version of wasmtime, as pinned in the workspace.
 const ENGINE: &str = "wasmtime 52.0.1";
@@ -106,11 +106,15 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
     if let Some(target) = TARGET {
         config.target(target)?;
     }
+    // The host charges for memory itself.
+    let mut cost = OperatorCost::new();
+    cost.variable.memory_grow_per_page = 0;
     config
         .strategy(Strategy::Cranelift)
         .cranelift_opt_level(OptLevel::Speed)
         .cranelift_nan_canonicalization(true)
         .consume_fuel(true)
+        .operator_cost(cost)
         .max_wasm_stack(MAX_WASM_STACK)
         // Async stacks are never used, but wasmtime requires this size to be at least `max_wasm_stack`.
         .async_stack_size(REQUIRED_STACK_BYTES)

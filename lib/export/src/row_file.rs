@@ -21,6 +21,8 @@ const GROUP: usize = 10_000;
 /// A row group also ends when its rows take about this many bytes of memory. A typical event takes a few
 /// thousand.
 const GROUP_BYTES: usize = 256 << 20;
+/// The writer whose bytes every Parquet file has. A verifier writes the file again, so this is part of the format.
+const CREATED_BY: &str = "parquet-rs version 60.2.0";
 
 /// A file to which rows are added one by one.
 pub struct RowFile<'a> {
@@ -167,6 +169,7 @@ fn parquet_file(file: File, columns: &[Column]) -> ParquetResult<SerializedFileW
     let schema = format!("message row {{ {} }}", columns.collect::<String>());
     let properties = WriterProperties::builder()
         .set_compression(Compression::SNAPPY)
+        .set_created_by(CREATED_BY.to_owned())
         .build();
     SerializedFileWriter::new(file, Arc::new(parse_message_type(&schema)?), Arc::new(properties))
 }

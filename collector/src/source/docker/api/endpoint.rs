@@ -115,6 +115,10 @@ impl Endpoint {
 
     /// Creates a bollard client, which connects for each request. Fails if the socket does not exist yet.
     pub fn client(&self) -> Result<Docker, Error> {
+        Ok(self.versioned_client()?.with_request_modifier(unversioned))
+    }
+
+    fn versioned_client(&self) -> Result<Docker, Error> {
         let (url, version, seconds) = (&*self.url, API_DEFAULT_VERSION, TIMEOUT.as_secs());
         if self.is_local() {
             return Docker::connect_with_unix(url, seconds, version);
@@ -128,6 +132,15 @@ impl Endpoint {
         let transport = move |request: BollardRequest| tls::request(tls.clone(), authority.clone(), request);
         Docker::connect_with_custom_transport(transport, Some(place), seconds, version)
     }
+}
+
+/// Removes the API version from a request's path. Container engines refuse versions that are newer than their own.
+fn unversioned(mut request: BollardRequest) -> BollardRequest {
+    let uri = request.uri().to_string().replacen(&format!("/v{API_DEFAULT_VERSION}/"), "/", 1);
+    if let Ok(uri) = uri.parse() {
+        *request.uri_mut() = uri;
+    }
+    request
 }
 
 /// A blocking byte stream.
