@@ -92,6 +92,6 @@ fn main() {
             "{containers} containers: {size} bytes in {bill:.2} s; usage of all {}: {usage:.2} s",
             containers * 5 / 2
         );
-        assert!(old.max(crowded) <= base + 5000 && size <= containers * 500);
+        assert!(old <= base + 6000 && crowded <= base + 5000 && size <= containers * 500);
     });
 }

@@ -213,7 +213,7 @@ async fn many_or_large_authorities_are_not_approved() {
         let mut params = rcgen::CertificateParams::new(vec!["a".repeat(60); padding]).unwrap();
         params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
         params
-            .self_signed(&rcgen::KeyPair::generate().unwrap())
+            .self_signed(&rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap())
             .unwrap()
             .der()
             .to_vec()

@@ -136,7 +136,10 @@ impl Endpoint {
 
 /// Removes the API version from a request's path. Container engines refuse versions that are newer than their own.
 fn unversioned(mut request: BollardRequest) -> BollardRequest {
-    let uri = request.uri().to_string().replacen(&format!("/v{API_DEFAULT_VERSION}/"), "/", 1);
+    let uri = request
+        .uri()
+        .to_string()
+        .replacen(&format!("/v{API_DEFAULT_VERSION}/"), "/", 1);
     if let Ok(uri) = uri.parse() {
         *request.uri_mut() = uri;
     }
