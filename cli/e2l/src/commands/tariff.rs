@@ -182,6 +182,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     warnings::check_version(session, &name, &terms).await?;
     warnings::warn_of_short_ids(session, &terms);
     warnings::ask_for_default_limits(session, &terms);
+    warnings::warn_unless_private(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     let prices = prices(&terms);
     send_message(session, &name, TariffAction::Propose(Box::new(terms.tariff))).await?;

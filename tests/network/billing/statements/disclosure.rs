@@ -23,4 +23,8 @@ fn only_a_bill_that_reads_a_collectors_history_comes_with_a_warning() {
         let said = office.says(&format!("statement issue provider/{project} --out {out}"));
         assert_eq!(said.contains("this file is not private"), warns, "{said}");
     }
+    for (name, selector, warns) in [("a", "service=shop/web", false), ("b", "container=web", true)] {
+        let said = office.propose(&hourly(name, json!({ "containers": [selector] })));
+        assert_eq!(said.contains("keep a bill private"), warns, "{said}");
+    }
 }

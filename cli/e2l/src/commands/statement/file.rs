@@ -45,9 +45,9 @@ impl<'a> FileReader<'a> {
             |log: &[u8]| matches!(Recording::of_log(log), Some(Recording::Collector { .. }));
         if self.verifier.source().has_read(is_of_collector) {
             self.session.warn(
-                "this file is not private: it has the hosts' addresses, and the ids and start times of other containers on them. \
-                 A private one needs a tariff by `project=`, and an events contract and collectors that are newer than \
-                 release 0.1.0, from ten days before its periods on",
+                "this file is not private: it has the hosts' addresses and engine ids, and the ids and start times of other \
+                 containers on them. In a private one, each selector names a project, and neither the events contract nor a \
+                 collector was of release 0.1.0 from ten days before its periods on",
             );
         }
     }

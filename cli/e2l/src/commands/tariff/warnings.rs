@@ -26,6 +26,18 @@ pub fn warn_of_short_ids(session: &Session, terms: &Terms) {
     }
 }
 
+/// Warns of the first selector that names no project, because bills by it are not private.
+pub fn warn_unless_private(session: &Session, terms: &Terms) {
+    let mut selectors = terms.containers.iter().zip(&terms.tariff.containers);
+    if let Some((_, text)) = selectors.find(|(filter, _)| filter.owner().is_none()) {
+        session.warn(&format!(
+            "bills by `{}` will show the ids of other containers on their hosts: only selectors that name a project keep \
+             a bill private",
+            sanitise(text)
+        ));
+    }
+}
+
 /// Asks what a missing limit counts as, for the lines of CPU or memory that do not say so.
 pub fn ask_for_default_limits(session: &Session, terms: &Terms) {
     let lines = terms.tariff.lines.iter();
