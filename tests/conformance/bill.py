@@ -38,6 +38,7 @@ from bill_proofs import (
     Version,
     View,
     both,
+    covers,
     limit_in,
     merged,
     minus,
@@ -45,10 +46,12 @@ from bill_proofs import (
     require,
     times,
 )
-from billing_rules import HIGHEST, LOWEST, ZERO, Correction, Life, Line, rounded
+from billing_rules import HIGHEST, LOWEST, ZERO, Correction, Life, Line, Piece, rounded
 
 OPENING, CLOSING = '<template id="e2l-proofs">', "</template>\n</html>"
 LINE_BYTES = 900
+METERED = ("cpu", "memory")
+MALFORMED = (AssertionError, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError, struct.error, zlib.error)
 REASONS = ("not inspected", "not told", "before the collector", "limits read late", "gap: unread", "gap: dropped", "gap: reset",
            "gap: rejected", "gap: delayed", "limits not read", "a collector cannot confirm a run", "a clock was set")
 
@@ -86,36 +89,56 @@ def optional(**fields: Any) -> Json:
 
 # --- The statement's JSON (billing.md, "JSON" and "Witnesses") ----------------------------------------------
 def listed(lives: set[Life]) -> Json | None:
-    return {"count": len(lives), "names": sorted(life.container.name for life in lives)[:20]} if lives else None
+    return {"count": len(lives), "names": sorted({life.container.name for life in lives})[:20]} if lives else None
 
 
 def reasons_of(line: Line) -> list[str]:
-    """All that is uncertain, while the line selects them, about the containers whose quantities differ."""
+    """All that is uncertain, within the line's time, about the containers whose quantities differ."""
     found = set()
     for life in {piece.life for piece in line.usage.pieces if piece.adds[LOWEST] != piece.adds[HIGHEST]}:
-        selected = both([line.span], life.container.billed(line.version, line.rate))
-        found |= {doubt.reason for doubts in life.doubt.values() for doubt in doubts if both(times([doubt]), selected)}
-        if both(life.repeated, selected):
+        found |= {doubt.reason for doubts in life.doubt.values() for doubt in doubts if both(times([doubt]), [line.span])}
+        if both(life.repeated, [line.span]):
             found.add("a clock was set")
-    if line.rate.meter in ("cpu", "memory") and any(piece.life.resources(piece.since) is None for piece in line.usage.pieces):
-        found.add("limits not read")
+        if not life.readings and (both(running(life), [line.span]) or any(covers([line.span], run.start) for run in life.runs)):
+            found.add("limits not read")
     return sorted(found, key=REASONS.index)
 
 
+def adding(line: Line) -> list[Piece]:
+    """The pieces that add to either quantity, or would without `paused`."""
+    return [piece for piece in line.usage.pieces
+            if line.rate.meter not in METERED or any(piece.life.limits(line.rate, piece.since))]
+
+
+def selected(life: Life, line: Line) -> list[Span]:
+    return both([line.span], life.container.billed(line.version, line.rate))
+
+
+def has_changed_limit(life: Life, line: Line) -> bool:
+    known = [(one.since, limit_in(one.resources, line.rate.counts)) for one in life.readings if one.resources]
+    return any(old != new and covers(selected(life, line), since) for (_, old), (since, new) in pairwise(known))
+
+
+def lacking_limits(line: Line) -> tuple[set[Life], set[Life]]:
+    """The containers that are billed without a limit, and those that count nothing because theirs is unknown."""
+    rate, bills_highest = line.rate, line.version.bills == HIGHEST
+    missing: set[Life] = set()
+    unknown: set[Life] = set()
+    for piece in (piece for piece in line.usage.pieces if rate.meter in METERED and (bills_highest or not piece.is_doubt)):
+        resources, size = piece.life.resources(piece.since), piece.life.container.collector.size(rate.meter, piece.since)
+        if resources is None:
+            if not (size and bills_highest):
+                unknown.add(piece.life)
+        elif limit_in(resources, rate.counts) is None:
+            (missing if size or rate.default_limit is not None else unknown).add(piece.life)
+    return missing, unknown
+
+
 def line_json(number: int, line: Line) -> Json:
-    rate, version, usage = line.rate, line.version, line.usage
-    adding = [piece for piece in usage.pieces if any(piece.adds)]
-    limits, without_limit, unknown_limit = defaultdict(set), set(), set()
-    for piece in usage.pieces if rate.meter in ("cpu", "memory") else []:
-        resources = piece.life.resources(piece.since)
-        limit = resources and limit_in(resources, rate.counts)
-        if resources is None or (limit is None and rate.default_limit is None and not max(piece.life.limits(rate, piece.since))):
-            if not piece.adds[version.bills]:
-                unknown_limit.add(piece.life)
-        elif limit is None and piece.adds[version.bills]:
-            without_limit.add(piece.life)
-        if resources:
-            limits[piece.life].add(limit)
+    rate, version, usage, pieces = line.rate, line.version, line.usage, adding(line)
+    lives, (without_limit, unknown_limit) = {piece.life for piece in pieces}, lacking_limits(line)
+    spans = {life: selected(life, line) for life in lives}
+    runs = {(piece.run, span) for piece in pieces if piece.run for span in spans[piece.life] if covers([span], piece.since)}
     tiers = [{"above": exact(above), "quantity": exact(units), "price": exact(price)}
              for (above, price), units in zip(rate.prices, line.tiers[version.bills], strict=True) if units]
     return {
@@ -124,9 +147,9 @@ def line_json(number: int, line: Line) -> Json:
         "quantity": exact(usage.total[version.bills] / rate.unit), "price": rate.json["price"],
         **optional(tiers=rate.prices[1:] and tiers), "exact": exact(line.exact[version.bills]),
         "amount": fixed(line.amount, version.decimals), "lowest": fixed(min(line.amounts), version.decimals),
-        "highest": fixed(max(line.amounts), version.decimals), "containers": len({piece.life for piece in adding}),
-        "runs": len({piece.run for piece in adding if piece.run}),
-        "changed_limits": sum(len(values) > 1 for values in limits.values()), "reasons": reasons_of(line),
+        "highest": fixed(max(line.amounts), version.decimals), "containers": len(lives),
+        "runs": len(runs),
+        "changed_limits": sum(rate.meter in METERED and has_changed_limit(life, line) for life in lives), "reasons": reasons_of(line),
         **optional(default_limit=rate.json.get("default_limit"), without_limit=listed(without_limit),
                    unknown_limit=listed(unknown_limit),
                    above_hosts=usage.above[version.bills] and exact(usage.above[version.bills] / rate.unit)),
@@ -183,11 +206,18 @@ def invoice_of(issue: Issue, last: Version) -> Json | None:
     return same[-1] | {"buyer": own["buyer"]}
 
 
-def late_time(lives: list[Life], version: Version, part: Span) -> Iterator[Json]:
-    for life in lives:
-        late = [(run.start, min(run.end, run.recorded - version.late)) for run in life.runs]
-        for since, until in (span for one in late for span in both(both([one], [part]), life.container.billed(version))):
-            yield {"container": life.container.id, "name": life.container.name, "since": rfc3339(since), "until": rfc3339(until)}
+def late_json(container: Container, span: Span) -> Json:
+    return {"container": container.id, "name": container.name, "since": rfc3339(span[0]), "until": rfc3339(span[1])}
+
+
+def run_times(lines: list[Line]) -> dict[str, list[Span]]:
+    """By id, the time of the runs that add to a line of time, CPU or memory."""
+    found: dict[str, list[Span]] = defaultdict(list)
+    for line in (line for line in lines if line.rate.meter in ("time", *METERED)):
+        for life, run in {(piece.life, piece.run) for piece in adding(line) if piece.run}:
+            timely = max(run.start, life.records[run].block - line.version.late), run.end
+            found[life.container.id] += both([timely], selected(life, line))
+    return found
 
 
 def running(life: Life) -> list[Span]:
@@ -268,15 +298,27 @@ class Computation:
             amounts.append((one.now.version, min(now - one.now.amount, ZERO)))
         return fixed(self.total(amounts), self.decimals) if self.total(amounts) < self.total(self.amounts(self.lines)) else None
 
-    def late(self, lives: list[Life]) -> list[Json]:
-        """The period's late time, and what has become late in the periods that are computed again."""
-        late = [one for version, part in self.parts for one in late_time(lives, version, part)]
+    def after_closing(self, earlier: Issue) -> Iterator[Json]:
+        """The run time that the blocks after an earlier period's closing add, if a collector was behind then."""
+        views = self.read(earlier, self.height, earlier.closing())
+        if any(-EVER < one.last < earlier.period[1] for view in views for one in view.collectors.values()):
+            closed, now = ([one for view in read for one in view.containers] for read in (views, self.read(earlier, self.height)))
+            known, everything = (run_times(rules.lines_of(earlier, containers)) for containers in (closed, now))
+            for _, one in sorted({one.id: one for one in now}.items()):
+                yield from (late_json(one, span) for span in minus(everything[one.id], known[one.id]))
+
+    def late(self, lives: list[Life]) -> Iterator[Json]:
         for earlier in rules.corrected(self.issue, self.has_other_exclusions(self.height)):
-            now, before = ([Life(one, one.recordings) for view in self.read(earlier, height, earlier.closing()) for one in view.containers]
-                           for height in (self.height, self.issue.earlier[-1].json["height"]))
-            for version, part in earlier.parts(earlier.period):
-                late += [one for one in late_time(now, version, part) if one not in late_time(before, version, part)]
-        return late
+            yield from self.after_closing(earlier)
+        previous = self.issue.earlier[-1].json["height"] if self.issue.earlier else -1
+        for version, part in self.issue.parts((-EVER, self.issue.period[1])):
+            for life in lives:
+                billed = both([part], (span for rate in version.rates if rate.meter != "month"
+                                       for span in life.container.billed(version, rate)))
+                for run, record in life.records.items():
+                    since = run.start if record.height > previous else max(run.start, self.issue.period[0])
+                    late = since, min(run.end, record.block - version.late)
+                    yield from (late_json(life.container, span) for span in both([late], billed))
 
     def has_other_exclusions(self, height: int) -> bool:
         return any(self.exchange.exclusions(one.json["height"]) != self.exchange.exclusions(height) for one in self.issue.earlier[-1:])
@@ -310,10 +352,10 @@ class Computation:
     def json(self) -> Json:
         issue, last, decimals, amounts = self.issue, self.last, self.decimals, self.amounts(self.lines)
         net = sum((amount for _, amount in amounts), ZERO)
-        billed = {piece.life.container for line in self.lines for piece in line.usage.pieces if any(piece.adds)}
+        billed = {piece.life.container for line in self.lines for piece in adding(line)}
         lives, events = [Life(container, container.recordings) for container in self.containers], self.events(billed)
         uncertain = sum((excess(line) for line in self.lines), ZERO)
-        uncertain += sum(max(excess(one.now) - excess(one.before), ZERO) for one in self.corrections)
+        uncertain = max(uncertain + sum(excess(one.now) - excess(one.before) for one in self.corrections), ZERO)
         excluded = [{"recorded_by": by, "first": first, "last": last} for by, first, last in self.exchange.exclusions(self.height)]
         return {
             "network": self.ledger.anchor.network.hex(), "issuer": self.exchange.issuer, "customer": self.exchange.customer,
@@ -328,9 +370,9 @@ class Computation:
             "extras": issue.json.get("extras", []), "net": fixed(net, decimals),
             "taxes": [{"name": name, "percent": exact(percent), **optional(of=base != net and fixed(base, decimals)),
                        "amount": fixed(tax, decimals)} for name, percent, base, tax in rules.taxes_of(amounts, decimals)],
-            "total": fixed(self.total(amounts), decimals), "uncertain": fixed(uncertain, decimals), "late": self.late(lives),
+            "total": fixed(self.total(amounts), decimals), "uncertain": fixed(uncertain, decimals), "late": list(self.late(lives)),
             "contradictions": list(self.contradictions([life for life in lives if life.container in billed])),
-            "containers_read": sum(len(container.recordings) for container in self.containers), "events_read": sum(events.values()),
+            "containers_read": len({container.id for container in self.containers}), "events_read": sum(events.values()),
             "events": events,
             **optional(excluded=excluded),
             "reporting": self.reporting(),
@@ -432,17 +474,26 @@ def main(arguments: list[str]) -> int:
     if len(arguments) < 2:
         print("usage: bill.py GENESIS BILL...", file=sys.stderr)
         return 2
+    try:
+        genesis = parse(Path(arguments[0]).read_bytes())
+        formats.Anchor(genesis)
+    except OSError as error:
+        print(f"{arguments[0]}: {error.strerror}", file=sys.stderr)
+        return 2
+    except (Refused, formats.Failure, *MALFORMED):
+        print(f"{arguments[0]}: it is no genesis: the first argument must be the network's genesis.json", file=sys.stderr)
+        return 2
     status = 0
     for path in arguments[1:]:
         try:
-            verify(parse(Path(arguments[0]).read_bytes()), Path(path).read_bytes())
+            verify(genesis, Path(path).read_bytes())
+            print(f"{path}: verified")
             continue
         except (Refused, OSError) as error:
             reason = str(error)
         except formats.Failure as failure:
             reason = f"a proof does not hold: {failure}"
-        except (AssertionError, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError, struct.error,
-                zlib.error) as error:
+        except MALFORMED as error:
             reason = f"it is malformed: {type(error).__name__}: {error}"
         print(f"{path}: {reason}", file=sys.stderr)
         status = 1

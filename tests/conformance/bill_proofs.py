@@ -282,7 +282,9 @@ class Exchange:
         self.agreements: list[Entry] = []
         self.issues: list[Issue] = []
         self.requests: list[tuple[int, str, bool, tuple[str, int, int]]] = []
-        for entry in reversed(list(ledger.backwards(f"exchange/{issuer}/{name}", ledger.height, chaincode="billing"))):
+        log = f"exchange/{issuer}/{name}".encode()
+        height = max((at for at, _ in ledger.heads["billing", log]), default=ledger.height)
+        for entry in reversed(list(ledger.backwards(log, height, chaincode="billing"))):
             message = parse(entry.value)
             require(message.keys() == {"issuer", "tariff", "deed"} and len(message["deed"]) == 1, "a message has an unknown form")
             (deed, fields), = message["deed"].items()
@@ -355,7 +357,7 @@ class Exchange:
 # --- Events (event.md; runs.md: collectors, order, duplicates, readings of limits, names) ----------------
 PROBES = ("exec_create", "exec_start", "exec_die", "health_status")
 UNIQUE = ("create", "start", "die", "inspect", "destroy", "pause", "unpause", "update")
-DECIDING = ("start", "running", "die", "inspect", "pause", "unpause", "update", "clock", "gap")
+DECIDING = ("start", "die", "inspect", "pause", "unpause", "update", "clock", "gap")
 GAP_KINDS = ("unread", "dropped", "reset", "rejected", "delayed")
 ALWAYS_RECORDED = re.compile(r"com\.docker\.(compose\.(project|service|container-number|oneoff)|stack\.namespace"
                              r"|swarm\.(node\.id|(service|task)\.(id|name)))"
@@ -522,6 +524,13 @@ class Recording:
         self.is_restated = any(event.has("restated") for event in events)
 
     @cached_property
+    def deciding(self) -> list[Event]:
+        """The deciding events, by time."""
+        restated = next((event for event in self.read if event.has("restated")), None)
+        return sorted((event for event in self.read if event.action in DECIDING or event.action == "running" and event is restated),
+                      key=lambda event: event.time)
+
+    @cached_property
     def labels(self) -> dict[str, str]:
         described = [event for event in self.events if event.is_container and "image" in event.attributes]
         labels: dict[str, str] = {}
@@ -567,43 +576,51 @@ class Recording:
 class Reading:
     since: int
     resources: Json | None  # none: unknown
-    event: Event
+    received: int
     is_change: bool
+    is_late: bool = False  # of an inferred `start`
 
 
 def readings_of(recording: Recording) -> tuple[list[Reading], list[Doubt]]:
     """A recording's limits, and when they are uncertain."""
     readings: list[Reading] = []
+    late: list[Reading] = []
     known_from, is_set_back = -EVER, False
     for event in recording.events:
-        is_update, is_found = event.action == "update", event.action == "start" and event.is_inferred
+        is_update, is_late = event.action == "update", event.action == "start" and event.is_inferred
         is_set_back |= event.action == "clock" and (event.step or 0) < 0
         known_from = event.time if is_update and not event.is_inferred and not readings else known_from
         if event.resources is None or event.is_probe:
             continue
         removed = []
         while is_update and not event.has("pod_share") and readings and (last := readings[-1]).since < event.time and (
-                last.event.received >= event.time - (2 * SECOND if last.resources == event.resources else 0)):
+                last.received >= event.time - (2 * SECOND if last.resources == event.resources else 0)):
             removed.append(readings.pop())
-        readings += [Reading(one.since, None, one.event, True) for one in removed if one.is_change][-1:]
+        readings += [Reading(one.since, None, -EVER, True) for one in removed if one.is_change][-1:]
         since = event.action != "running" and event.started or event.time
-        for one in readings if is_set_back and not is_found else []:
+        for one in readings if is_set_back and not is_late else []:
             one.since = min(one.since, since)
-        readings.append(Reading(since, event.resources, event, is_update or event.has("pod_share") or not readings))
-    for one in [one for one in readings if one.event.action == "start" and one.event.is_inferred]:
-        one.since, one.is_change = max(one.since, one.event.received), False
-        if any(other.is_change and other.resources and 0 <= one.since - other.since <= 2 * SECOND for other in readings):
-            readings.remove(one)
+        readings.append(Reading(since, event.resources, event.received, is_update or event.has("pod_share") or not readings, is_late))
+        if is_late:
+            late.append(Reading(max(since, event.received), event.resources, event.received, False))
+    readings = [one for one in readings if not one.is_late]
+    changes = [one.since for one in readings if one.is_change and one.resources]
+    readings += [one for one in late if not any(0 <= one.since - change <= 2 * SECOND for change in changes)]
     readings.sort(key=lambda one: one.since)
-    doubt, lacks_resources = [], any(event.action == "update" and event.resources is None for event in recording.events)
+    if readings and known_from > -EVER:
+        readings[0].since = known_from
+        readings.insert(0, Reading(-EVER, None, -EVER, True))
+    ends = [*(one.since for one in readings[1:]), EVER]
+    doubt = [Doubt(one.since, until, "limits read late") for one, until in zip(readings, ends, strict=False) if one.resources is None]
+    lacks_resources = any(event.action == "update" and event.resources is None for event in recording.events)
     for old, new in pairwise(readings):
         if not new.is_change and new.resources != old.resources:
             recent = new.since - 600 * SECOND
             starts = [since for since, until in times(recording.collector.gaps) if since < new.since and until > recent]
             since = min([*starts, recent if lacks_resources else new.since])
-            doubt.append(Doubt(max(since, old.since, old.event.received), new.since, "limits read late"))
+            doubt.append(Doubt(max(since, old.since, old.received), new.since, "limits read late"))
     for first in readings[:1]:
-        first.since = known_from
+        first.since = -EVER
     return readings, doubt
 
 
@@ -632,7 +649,6 @@ class Container:
     def __init__(self, recordings: list[Recording], view: "View") -> None:
         self.recordings, self.view = recordings, view
         self.id, self.collector = recordings[0].id, recordings[0].collector
-        self.events = [event for recording in recordings for event in recording.events]
         self.labels = next((recording.labels for recording in recordings if recording.labels), {})
         label = self.labels.get
         self.pod = None
@@ -651,19 +667,17 @@ class Container:
                 self.names = [(name, part) for name, span in self.names for part in both([span], [(-EVER, handover)])] + later
         self.name = self.names[-1][0] if self.names else self.id if "/" in self.id else self.id[:12]
 
-    def deciding_block(self, moment: int) -> int:
-        """The block time of the first deciding event dated from a moment on, or else of the last before."""
-        deciding = [event for event in self.events if event.action in DECIDING] or self.events
-        return next((event for event in deciding if event.time >= moment), deciding[-1]).block
+    def deciding(self, moment: int) -> Entry:
+        """The first deciding event dated from a moment on, or else the last before."""
+        events = self.recordings[0].deciding or self.recordings[0].events
+        return next((event for event in events if event.time >= moment), events[-1]).entry
 
-    def first_record(self, start: int, end: int, next_start: int) -> int:
-        """The block time of a run's first record."""
-        restated = next((event for event in self.events if event.has("restated")), None)
-        blocks = [event.block for event in self.events if start - SECOND <= event.time < next_start and (
-            event.action == "start" or event.action == "running" and event is restated
-            or event.action == "clock" and event.time == start
-            or event.action in ("die", "inspect") and event.time >= end - SECOND)]
-        return min(blocks, default=self.deciding_block(start))
+    def first_record(self, start: int, end: int, next_start: int) -> Entry:
+        near = (event for one in self.recordings for event in one.deciding if start - SECOND <= event.time < max(next_start, start + 1))
+        records = [event.entry for event in near if event.action in ("start", "running")
+                   or event.action == "clock" and event.time == start
+                   or event.action in ("die", "inspect") and event.time >= end - SECOND]
+        return min(records, key=lambda entry: entry.height, default=self.deciding(start))
 
     def has_id(self, text: str) -> bool:
         short = self.id.rpartition("/")[2]
@@ -820,12 +834,10 @@ class View:
         entries = self.log(begin.encode() + (project_of(selector) or value).encode()[:256], self.since - 10 * DAY)
         if key == "container":
             entries += self.log(f"of/short/{self.actor}/{value.rpartition('/')[2][:12]}")
-        for container in dict.fromkeys(entry.value.decode() for entry in entries):
+        for container, (actor, _, name) in dict.fromkeys((entry.value.decode(), entry.sender) for entry in entries):
             if not re.fullmatch("[a-z0-9]{25}", container):  # a Swarm service
-                for actor, _, name in (entry.sender for entry in self.log(f"recorded/{container}")):
-                    if actor == self.actor:
-                        history = self.history(f"container/{actor}/{name}/{container}")
-                        self.add(self.collector_from_history(f"{actor}/{name}"), history, is_history=True)
+                history = self.history(f"container/{actor}/{name}/{container}")
+                self.add(self.collector_from_history(f"{actor}/{name}"), history, is_history=True)
 
     def read_range(self, owned: list[Event]) -> None:
         found: dict[str, dict[str, list[Event]]] = defaultdict(lambda: defaultdict(list))

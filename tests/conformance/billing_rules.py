@@ -1,9 +1,9 @@
 """Billing rules 2, from docs/spec/runs.md and billing.md alone: runs, limits, quantities, prices, rounding and corrections."""
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from fractions import Fraction
-from itertools import combinations, pairwise
+from itertools import pairwise
 from typing import NamedTuple
 
 import bill_proofs as proofs
@@ -23,7 +23,6 @@ class Run:
     is_open: bool = False
     is_cut: bool = False  # it is or has a continuation
     first_start: int | None = None  # of a continuation
-    recorded: int = 0  # the block time of its first record
     paused: list[Span] = field(default_factory=list)
 
 
@@ -41,7 +40,7 @@ class Era:
         self.gaps: list[tuple[Doubt, proofs.Event]] = []
         self.doubt: dict[str, list[Doubt]] = defaultdict(list)  # about "runs", "pauses" and "limits"
         self.marks: list[tuple[int, bool, bool]] = []  # time, whether an event says so, whether it is paused from then on
-        self.lost_ends: list[Doubt] = []
+        self.lost_end: int | None = None
         self.found: list[int] = []  # when it was known to run, for F
         self.run_label: str | None = None
         self.restated_run: Run | None = None
@@ -84,10 +83,8 @@ class Era:
                 self.doubt[about].append(gap)
             else:
                 self.gaps.append((gap, event))
-            if event.attributes.get("action") == "die":
-                self.lost_ends.append(Doubt(event.time - SECOND, event.time, gap.reason))
-            elif event.attributes.get("action") == "start":
-                self.lost_ends = self.lost_ends[:-1]
+            if (lost := event.attributes.get("action")) in ("die", "start"):
+                self.lost_end = event.time if lost == "die" else None
         if event.action == "start" and event.is_inferred or is_restatement:
             self.found.append(event.received)
         self.events.append(event)
@@ -104,8 +101,7 @@ class Era:
             if last and is_close(last.end, moment, last.has_exact_end and is_exact):
                 return
             first = [*self.events, event][0]
-            gaps = [] if first.action == "create" else times(self.collector.gaps)
-            around = [since for since, until in gaps if since <= first.time <= until]
+            around = [since for since, until in times(self.collector.gaps) if first.action != "create" and since <= first.time <= until]
             self.gaps.append((Doubt(last.end if last else min([first.time, *around]), moment, "not told"), event))
             self.runs.append(run := Run(moment, is_exact))
         if not run.has_exact_end:
@@ -120,9 +116,8 @@ class Era:
 
     def end_of(self, run: Run, bound: int) -> tuple[int, int, str]:
         """For a run without an end: where it ends, up to when there is doubt, and why."""
-        for lost in self.lost_ends:
-            if run.start <= lost.until <= bound:
-                return max(run.start, lost.since), lost.until, lost.reason
+        if self.lost_end is not None and run.start <= self.lost_end <= bound:
+            return max(run.start, self.lost_end - SECOND), self.lost_end, "not told"
         if bound < EVER:
             losses, alive = [loss for loss, _ in self.collector.losses if loss.until <= bound], max(self.alive(bound), run.start)
             if self.recording.is_restated:
@@ -132,7 +127,7 @@ class Era:
                 return alive, alive, ""
             loss = next((loss for loss in losses if loss.until > alive), Doubt(alive, bound, "not told"))
             return min(max(loss.since, alive), bound), loss.until, loss.reason
-        last = (self.living or self.events)[-1]
+        last = max(self.living or self.events, key=lambda event: event.place)
         seen = max(last.time, run.start)
         if all(event.received < self.collector.range_start for event in self.living or self.events):
             return seen, seen, ""
@@ -150,15 +145,14 @@ class Era:
         restated = min((event.place for event in self.recording.events if event.has("restated")), default=(EVER, 0))
         self.living = [event for event in self.events if event.action in SIGNS or event.is_probe and event.place < restated]
         self.signs = [event.action == "start" and event.started or event.time for event in self.living]
-        self.signs += [time for event in self.events if (time := event.number("event2ledger.alive_nano"))]
-        self.signs += [time for time, _ in inventories]
+        self.signs += [at for event in self.events if (at := event.number("event2ledger.alive_nano"))] + [at for at, _ in inventories]
         self.marks += [(time, True, True) for time, is_paused in inventories if is_paused
                        and not any(is_told and abs(at - time) <= 10 * SECOND for at, is_told, _ in self.marks)]
         self.marks.sort(key=lambda mark: mark[:2])
         self.runs.sort(key=lambda run: run.start)
         doubt, previous_end = self.doubt["runs"], -EVER
-        for run, next_start in zip(self.runs, [*(run.start for run in self.runs[1:]), EVER], strict=False):
-            bound = self.removal if next_start == EVER and self.removal >= run.start else next_start
+        for run, following in pairwise([*self.runs, Run(EVER, True)]):
+            bound = self.removal if following.start == EVER and self.removal >= run.start else following.start
             if not run.has_exact_start:
                 doubt.append(Doubt(max(run.start - SECOND, previous_end), run.start, "not inspected"))
             if run.end == EVER:
@@ -168,6 +162,7 @@ class Era:
                 run.end = bound
             elif not run.has_exact_end:
                 doubt.append(Doubt(max(run.end - SECOND, run.start), run.end, "not inspected"))
+            run.end = max(run.end, run.start)
             marks = [mark for mark in self.marks if run.start <= mark[0] < run.end] + [(run.end, True, False)]
             run.paused = merged((since, until) for (since, _, is_paused), (until, _, _) in pairwise(marks) if is_paused)
             previous_end = run.end
@@ -194,7 +189,7 @@ def eras_of(recording: proofs.Recording) -> list[Era]:
             if old.runs and (run := old.runs[-1]).end == EVER:
                 run.end, run.has_exact_end, run.is_cut = event.time - event.step, True, True
                 new.runs.append(Run(event.time, True, is_cut=True, first_start=run.first_start or run.start))
-                new.marks += [(event.time, True, is_paused) for time, _, is_paused in old.marks[-1:] if time >= run.start]
+                new.marks += [(event.time, True, is_paused) for at, is_told, is_paused in old.marks if is_told and at >= run.start][-1:]
         eras[-1].read(event, following)
     for at, era in enumerate(eras):
         after, until = max(map(max, steps[:at]), default=-EVER), min(map(min, steps[at:]), default=EVER)
@@ -209,8 +204,8 @@ class Life:
         self.container, first, eras = container, recordings[0], eras_of(recordings[0])
         self.runs, self.removal = [run for era in eras for run in era.runs], eras[-1].removal
         self.doubt = {about: [one for era in eras for one in era.doubt[about]] for about in ("runs", "pauses", "limits")}
-        busy = [[(run.start, run.end) for run in era.runs] + times(era.doubt["runs"]) for era in eras]
-        self.repeated = [span for one, other in combinations(busy, 2) for span in both(one, other)]
+        busy = sorted(span for era in eras for span in merged([(run.start, run.end) for run in era.runs] + times(era.doubt["runs"])))
+        self.repeated = [span for at, one in enumerate(busy) for span in both([one], busy[:at])]
         self.readings, read_late = proofs.readings_of(first)
         self.doubt["limits"] += read_late
         for recording in recordings[1:17]:
@@ -218,15 +213,16 @@ class Life:
                 self.take_over(Life(container, [recording]), max([first.collector.last, *(run.end for run in self.runs)]))
         self.doubt["runs"] += [Doubt(run.start, run.end, "not told") for one in recordings[17:] for run in Life(container, [one]).runs]
         self.runs.sort(key=lambda run: run.start)
-        for run, next_start in zip(self.runs, [*(run.start for run in self.runs[1:]), EVER], strict=False):
-            run.recorded = container.first_record(run.start, run.end, next_start)
+        edges = [edge for span in [(run.start, run.end) for run in self.runs] + times(self.doubt["runs"]) for edge in span]
+        self.first, self.last = min(edges, default=EVER), max(edges, default=-EVER)
+        self.records = {run: container.first_record(run.start, run.end, then.start) for run, then in pairwise([*self.runs, Run(EVER, True)])}
 
     def take_over(self, later: "Life", handover: int) -> None:
         readings = [one for one in later.readings if one.since > handover or not self.readings]
         if self.readings and later.readings and (first := later.readings[0]).resources != self.readings[-1].resources:
-            since = max(handover, first.event.received)
+            since = max(handover, first.received)
             self.doubt["limits"].append(Doubt(handover, since, "limits read late"))
-            readings = sorted([proofs.Reading(since, first.resources, first.event, False), *readings], key=lambda one: one.since)
+            readings = sorted([proofs.Reading(since, first.resources, first.received, False), *readings], key=lambda one: one.since)
         self.readings += readings
         certain = minus([(run.start, run.end) for run in later.runs], times(later.doubt["runs"]))
         for doubt in [one for one in self.doubt["runs"] if one.reason == "a collector cannot confirm a run"]:
@@ -268,35 +264,36 @@ class Piece(NamedTuple):
     since: int
     until: int
     adds: tuple[Fraction, Fraction]
+    is_doubt: bool = False
 
 
 def pieces_of(life: Life, version: proofs.Version, rate: proofs.Rate, selected: list[Span], beginning: int) -> Iterator[Piece]:
-    runs, one = [run for run in life.runs if run.is_open or run.end > beginning or run.start >= beginning], Fraction(1)
+    one, earliest = Fraction(1), {run: record.block - version.late for run, record in life.records.items()}
     if rate.meter in ("start", "container"):
         for run in [run for run in life.runs if run.first_start is None][:1 if rate.meter == "container" else None]:
-            if covers(selected, run.start) and run.start >= run.recorded - version.late:
+            if covers(selected, run.start) and run.start >= earliest[run]:
                 yield Piece(life, run, run.start, run.start + 1, (one, one))
         return
     doubt, unsure = times(life.doubt["runs"]), times(life.doubt["pauses"])
-    shares: list[tuple[Run | None, list[Span], Fraction | int, Fraction | int]] = [(None, life.repeated, 0, 1)]
+    shares: list[tuple[Run | None, list[Span], Fraction | None, Fraction]] = []  # doubt has no lowest factor
     latest_end, outside = -EVER, doubt
-    for run in runs:
+    for run in life.runs:
         least = run.start + (0 if run.is_open or run.is_cut else rate.minimum)
-        time = [(max(run.start, latest_end, run.recorded - version.late), max(run.end, least))]
+        time = [(max(run.start, latest_end, earliest[run]), max(run.end, least))] if run.is_open or run.end > beginning else []
         doubtful = both(time, minus(doubt, [(run.start, least)]))
-        uncertain = minus(both(time, both(unsure, [(run.start, run.end)])), doubtful)
-        certain = minus(time, doubtful + uncertain)
-        shares += [(run, doubtful, 0, max(rate.paused, one)), (run, uncertain, min(rate.paused, one), max(rate.paused, one)),
-                   (run, both(certain, run.paused), rate.paused, rate.paused), (run, minus(certain, run.paused), 1, 1)]
+        uncertain, certain = minus(both(time, unsure), doubtful), minus(time, doubtful + unsure)
+        shares += [(run, doubtful, None, max(rate.paused, one)), (run, uncertain, min(rate.paused, one), max(rate.paused, one)),
+                   (run, both(certain, run.paused), rate.paused, rate.paused), (run, minus(certain, run.paused), one, one)]
         latest_end, outside = max(latest_end, run.end), minus(outside, [(run.start, max(run.end, least))])
-    shares.append((None, [(max(since, life.container.deciding_block(since) - version.late), until) for since, until in outside], 0, 1))
+    shares += [(None, [(max(since, life.container.deciding(since).block - version.late), until)], None, one)
+               for since, until in outside + life.repeated]
     cuts = {one.since for one in life.readings} | life.container.collector.resizes()
     cuts |= {edge for doubt in life.doubt["limits"] for edge in (doubt.since, doubt.until)}
     for owner, spans, low, high in shares:
         for first, last in both(spans, selected):
             for since, until in pairwise([first, *sorted(cut for cut in cuts if first < cut < last), last]):
                 limits = [1] if rate.meter == "time" else life.limits(rate, since)
-                yield Piece(life, owner, since, until, (one * low * min(limits), one * high * max(limits)))
+                yield Piece(life, owner, since, until, ((low or ZERO) * min(limits), high * max(limits)), low is None)
 
 
 class Usage:
@@ -305,19 +302,22 @@ class Usage:
     def __init__(self, lives: list[Life], version: proofs.Version, rate: proofs.Rate, span: Span, beginning: int) -> None:
         self.pieces: list[Piece] = []
         others: list[Piece] = []
+        tenants: Counter[proofs.Collector] = Counter()  # by host
         sharing = [other for other in version.rates if other.counts == rate.counts] if rate.meter in ("cpu", "memory") else []
         for life in lives if rate.meter != "month" else []:
             left = [span]
             for at, line in enumerate([rate, *sharing]):
-                selected = both(left, life.container.billed(version, line))
+                is_near = both([span], [(life.first, life.last + max(line.minimum, 1))])
+                selected = both(left, life.container.billed(version, line)) if is_near else []
+                tenants[life.container.collector.same_host[0]] += len(selected)
                 (others if at else self.pieces).extend(pieces_of(life, version, line, selected, beginning) if selected else [])
                 left = minus(left, selected)
         self.above = [ZERO, ZERO]
         self.bears: list[dict[Life, Fraction]] = [defaultdict(Fraction), defaultdict(Fraction)]  # shares of `above`
-        for host in {piece.life.container.collector.same_host[0] for piece in self.pieces} if sharing else []:
+        for host in (host for host, count in tenants.items() if sharing and count > 1):
             own, rest = ([one for one in pieces if one.life.container.collector in host.same_host] for pieces in (self.pieces, others))
             cuts = host.resizes() | {edge for one in own + rest for edge in (one.since, one.until)}
-            for since, until in pairwise(sorted(cuts) if len({one.life for one in own + rest}) > 1 else []):
+            for since, until in pairwise(sorted(cuts)):
                 now, size = [one for one in own if one.since <= since < one.until], host.size(rate.meter, since)
                 for end in ENDS:
                     mine = sum(one.adds[end] for one in now)
