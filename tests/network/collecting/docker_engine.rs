@@ -91,6 +91,9 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             if let Some(long) = attributes.get_mut("long") {
                 *long = format!("{}…", "x".repeat(509)).into();
             }
+            if action == "start" {
+                attributes["event2ledger.restated"] = "daily".into();
+            }
             identity("container", &action, id, &attributes, &event["timeNano"])
         })
         .collect();

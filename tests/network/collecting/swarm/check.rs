@@ -72,10 +72,14 @@ fn as_emitted(event: &Value) -> Value {
     })
 }
 
-/// The attributes that the network records, without the count of the others.
+/// The attributes that the network records, without the collector's own.
 fn recorded(attributes: &Value) -> Value {
     let all = attributes.as_object().into_iter().flatten();
-    let others = ["com.docker.swarm.task", "event2ledger.labels_left_out"];
+    let others = [
+        "com.docker.swarm.task",
+        "event2ledger.labels_left_out",
+        "event2ledger.restated",
+    ];
     all.filter(|(name, _)| !others.contains(&name.as_str()))
         .map(|(name, value)| (name.clone(), value.clone()))
         .collect()
