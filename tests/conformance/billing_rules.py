@@ -189,7 +189,7 @@ def eras_of(recording: proofs.Recording) -> list[Era]:
             if old.runs and (run := old.runs[-1]).end == EVER:
                 run.end, run.has_exact_end, run.is_cut = event.time - event.step, True, True
                 new.runs.append(Run(event.time, True, is_cut=True, first_start=run.first_start or run.start))
-                new.marks += [(event.time, True, is_paused) for at, is_told, is_paused in old.marks if is_told and at >= run.start][-1:]
+                new.marks += [(event.time, True, is_paused) for at, _, is_paused in old.marks if at >= run.start][-1:]
         eras[-1].read(event, following)
     for at, era in enumerate(eras):
         after, until = max(map(max, steps[:at]), default=-EVER), min(map(min, steps[at:]), default=EVER)

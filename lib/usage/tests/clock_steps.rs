@@ -80,3 +80,15 @@ fn a_replacing_collector_continues_a_run_after_a_step() {
     life.continue_with(&watch, &run(&[], 9002));
     assert_eq!(seconds(life.measure(ALWAYS, &watch).run), (4000, 4000));
 }
+
+#[test]
+fn a_container_that_was_found_running_is_not_paused_after_a_step() {
+    let found = Event {
+        observation: Observation::Inferred,
+        received_nano: 5500 * SECOND,
+        ..inspected("start", 5000, 5000, None)
+    };
+    let life = run(&[event("pause", 5100), found, step(6000, 2)], 7002);
+    let paused = life.measure(ALWAYS, &listing(&[0, 20_000])).paused;
+    assert_eq!(seconds(paused), (400, 400));
+}

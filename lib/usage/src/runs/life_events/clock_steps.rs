@@ -66,10 +66,9 @@ impl LifeEvents {
         self.limits.is_clock_set_back |= by < 0;
         if start.is_some() {
             let since = ended.newest.map_or(i64::MIN, |start| start.nano);
-            let is_paused = ended
-                .pauses
-                .last()
-                .is_some_and(|(at, is_paused)| *is_paused && *at >= since);
+            let is_paused = ended.pauses.last().is_some_and(|(at, is_paused)| {
+                *is_paused && *at >= since && ended.found_running.iter().all(|found| found <= at)
+            });
             self.pauses.extend(is_paused.then_some((now, true)));
             self.begin(exact(now));
         }
