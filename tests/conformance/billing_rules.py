@@ -1,5 +1,5 @@
 """Billing rules 2, from docs/spec/runs.md and billing.md alone: runs, limits, quantities, prices, rounding and corrections."""
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from fractions import Fraction
@@ -213,8 +213,6 @@ class Life:
                 self.take_over(Life(container, [recording]), max([first.collector.last, *(run.end for run in self.runs)]))
         self.doubt["runs"] += [Doubt(run.start, run.end, "not told") for one in recordings[17:] for run in Life(container, [one]).runs]
         self.runs.sort(key=lambda run: run.start)
-        edges = [edge for span in [(run.start, run.end) for run in self.runs] + times(self.doubt["runs"]) for edge in span]
-        self.first, self.last = min(edges, default=EVER), max(edges, default=-EVER)
         self.records = {run: container.first_record(run.start, run.end, then.start) for run, then in pairwise([*self.runs, Run(EVER, True)])}
 
     def take_over(self, later: "Life", handover: int) -> None:
@@ -302,19 +300,16 @@ class Usage:
     def __init__(self, lives: list[Life], version: proofs.Version, rate: proofs.Rate, span: Span, beginning: int) -> None:
         self.pieces: list[Piece] = []
         others: list[Piece] = []
-        tenants: Counter[proofs.Collector] = Counter()  # by host
         sharing = [other for other in version.rates if other.counts == rate.counts] if rate.meter in ("cpu", "memory") else []
         for life in lives if rate.meter != "month" else []:
             left = [span]
             for at, line in enumerate([rate, *sharing]):
-                is_near = both([span], [(life.first, life.last + max(line.minimum, 1))])
-                selected = both(left, life.container.billed(version, line)) if is_near else []
-                tenants[life.container.collector.same_host[0]] += len(selected)
+                selected = both(left, life.container.billed(version, line))
                 (others if at else self.pieces).extend(pieces_of(life, version, line, selected, beginning) if selected else [])
                 left = minus(left, selected)
         self.above = [ZERO, ZERO]
         self.bears: list[dict[Life, Fraction]] = [defaultdict(Fraction), defaultdict(Fraction)]  # shares of `above`
-        for host in (host for host, count in tenants.items() if sharing and count > 1):
+        for host in {one.life.container.collector.same_host[0] for one in self.pieces if sharing}:
             own, rest = ([one for one in pieces if one.life.container.collector in host.same_host] for pieces in (self.pieces, others))
             cuts = host.resizes() | {edge for one in own + rest for edge in (one.since, one.until)}
             for since, until in pairwise(sorted(cuts)):

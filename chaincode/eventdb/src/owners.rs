@@ -3,7 +3,7 @@
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, state};
 use crate::index::IMAGE;
-use e2l_event::attributes::{IMAGE_LABELS, MISSING, RESTATED, UNREAD, lists_doubt};
+use e2l_event::attributes::{IMAGE_LABELS, RESTATED, is_provisional, lists_doubt};
 use e2l_event::labels::{Placement, RELABEL_ACTION};
 use e2l_event::logs::{Index, Owner};
 use e2l_event::{Day, EventKind, EventRef, Observation, is_probe};
@@ -43,7 +43,7 @@ impl Ownership {
         let placement = Placement::of(|key| event.attribute(key).filter(|_| !lists_doubt(image_labels, key)));
         Self {
             owner: placement.project.map(Owner::of_project),
-            is_provisional: image_labels == Some(UNREAD) || event.attribute(MISSING).is_some(),
+            is_provisional: is_provisional(|name| event.attribute(name)),
         }
     }
 

@@ -4,7 +4,7 @@
 //! that arrives just after its time shows that the offset between the two is unchanged. Any other event calls for a
 //! measurement before it is recorded. So a step is recorded before the first event that has the new clock.
 
-use super::{Known, inferred};
+use super::{ClockStep, Known, inferred};
 use crate::base::clock::Ahead;
 use crate::events::{gap, own_event};
 use e2l_ledger::Action;
@@ -16,17 +16,6 @@ use std::ops::RangeInclusive;
 const CLOCK_SET: &str = "the engine's clock was set while it was not read";
 /// The time from an event to its arrival that needs no explanation, in nanoseconds.
 const USUAL_DELAY: RangeInclusive<i64> = -500_000_000..=1_000_000_000;
-
-/// A step of a container engine's clock. Times are by the clock before it, in nanoseconds since the Unix epoch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ClockStep {
-    /// By how much the clock was set forward.
-    pub by_nano: i64,
-    /// The last time at which it had not been set.
-    pub from_nano: i64,
-    /// Events from `from_nano` up to this time may have either clock. All later ones have the new clock.
-    pub doubtful_until: i64,
-}
 
 impl ClockStep {
     /// Returns the reports of this step: the step, and a gap if it fell into a time in which events were not read.
@@ -50,19 +39,6 @@ impl ClockStep {
         );
         let gap = (unread.0 < unread.1).then(|| gap::unproven(collector, CLOCK_SET, unread));
         [step].into_iter().chain(gap).collect()
-    }
-
-    /// Reads the first of the [`reports`](Self::reports).
-    pub(super) fn of(event: &Event) -> Option<Self> {
-        let number = |name: &str| event.attributes.get(name)?.parse().ok();
-        let is_step = event.kind == EventKind::Collector && Action::of(&event.action) == Action::Clock;
-        is_step.then(|| {
-            Some(Self {
-                by_nano: number("stepped_nano")?,
-                from_nano: number("from")?,
-                doubtful_until: number("to")?,
-            })
-        })?
     }
 
     fn by_new_clock(self, nano: i64) -> i64 {

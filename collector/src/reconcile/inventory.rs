@@ -1,6 +1,5 @@
 //! A snapshot of the container engine's state: inspected containers and services.
 
-use super::PodLimits;
 use e2l_ledger::event::Resources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -150,4 +149,15 @@ pub struct Inventory {
     pub whole: bool,
     /// All Swarm services, if the container engine is a Swarm manager. Set in the round's last part.
     pub services: Option<Vec<InspectedService>>,
+}
+
+/// The pod that a container belongs to.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PodLimits {
+    /// The pod's id.
+    pub id: String,
+    /// The limits and requests that its containers share.
+    pub resources: Resources,
+    /// The id and the name of each of its containers, if the container engine lists them.
+    pub members: Vec<(String, String)>,
 }

@@ -6,7 +6,7 @@
 use super::{ClockStep, Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Action;
-use e2l_ledger::attributes::{CREATED, LABELS_FROM, MISSING, RESTART_COUNT, RUN, is_image_unread};
+use e2l_ledger::attributes::{CREATED, LABELS_FROM, RESTART_COUNT, RUN, is_image_unread, is_provisional};
 use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -482,7 +482,7 @@ impl Known {
         self.make_room();
         let mut container = Container::new(inferred && action == Action::Create, labels_from(event));
         container.lacks_description =
-            event.attributes.contains_key(MISSING) || is_image_unread(&event.attributes);
+            is_provisional(|name| event.attributes.get(name).map(String::as_str));
         container.stated_nano = event.received_nano;
         container.unread = self.unread.clone().filter(|_| action != Action::Create);
         container.note(event, inferred);

@@ -6,6 +6,7 @@
 //! state, and returns the inferred events and gaps. Once those are recorded, the same comparison finds
 //! nothing more.
 
+mod clock_step;
 mod clock_steps;
 mod containers;
 mod hidden_runs;
@@ -21,11 +22,12 @@ mod services;
 mod uninspected;
 
 pub use crate::base::clock::Ahead;
-pub use clock_steps::{ClockStep, StepFinder, changes_usage};
-pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase, RunMark};
+pub use clock_step::ClockStep;
+pub use clock_steps::{StepFinder, changes_usage};
+pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase, PodLimits, RunMark};
 pub use known::{Container, Known, Limits};
 pub use narrowing::narrow_gap;
-pub use pods::{PodLimits, Pods};
+pub use pods::Pods;
 pub use restatements::{annotate, is_restatement_due};
 pub use uninspected::Uninspected;
 

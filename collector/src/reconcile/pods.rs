@@ -10,17 +10,6 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};
 use e2l_usage::{Meter, Share};
 use std::collections::{BTreeMap, HashMap};
 
-/// The pod that a container belongs to.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PodLimits {
-    /// The pod's id.
-    pub id: String,
-    /// The limits and requests that its containers share.
-    pub resources: Resources,
-    /// The id and the name of each of its containers, if the container engine lists them.
-    pub members: Vec<(String, String)>,
-}
-
 #[derive(Debug, Default)]
 struct Member {
     name: String,

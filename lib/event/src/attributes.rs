@@ -89,3 +89,9 @@ pub fn is_doubtful(attributes: &BTreeMap<String, String>, key: &str) -> bool {
 pub fn lists_doubt(image_labels: Option<&str>, key: &str) -> bool {
     image_labels.is_some_and(|keys| keys != UNREAD && keys.split(' ').any(|doubtful| doubtful == key))
 }
+
+/// Returns whether the collector could not read a container's pod or image, so that its labels may still change.
+/// `attribute` looks up an attribute of the container's event.
+pub fn is_provisional<'a>(attribute: impl Fn(&str) -> Option<&'a str>) -> bool {
+    attribute(MISSING).is_some() || attribute(IMAGE_LABELS) == Some(UNREAD)
+}

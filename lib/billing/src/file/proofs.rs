@@ -23,12 +23,7 @@ pub fn bytes_of(text: &str) -> Option<Vec<u8>> {
 pub fn pack(answers: &Answers) -> Option<String> {
     let pieces = (answers.size() <= MAX_PROOFS).then(|| answers.to_pieces());
     let pieces = pieces.filter(|pieces| pieces.len() <= MAX_PROOFS)?;
-    // The best compression is too slow for large files.
-    let level = match pieces.len() < 1 << 20 {
-        true => CompressionLevel::UberCompression,
-        false => CompressionLevel::DefaultLevel,
-    };
-    let text = text_of(&compress_to_vec_zlib(&pieces, level as u8));
+    let text = text_of(&compress_to_vec_zlib(&pieces, CompressionLevel::DefaultLevel as u8));
     (text.len() <= MAX_TEXT).then_some(text)
 }
 

@@ -6,7 +6,7 @@ use super::indexes::FILED_WITHIN;
 use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::interval::DAY;
-use e2l_ledger::attributes::{MISSING, is_image_unread};
+use e2l_ledger::attributes::is_provisional;
 use e2l_ledger::event::{Event, EventError, EventKind, EventRef, Observation, Subject};
 use e2l_ledger::proof::ConfigVersion;
 use e2l_ledger::{Action, LogEntry};
@@ -108,9 +108,7 @@ impl Extent {
         };
         let first = first.map(|entry| Event::decode(&entry.value)).transpose()?;
         let is_described = first.as_ref().is_some_and(|Event { attributes, .. }| {
-            attributes.contains_key("image")
-                && !attributes.contains_key(MISSING)
-                && !is_image_unread(attributes)
+            attributes.contains_key("image") && !is_provisional(|name| attributes.get(name).map(String::as_str))
         });
         Ok(
             match is_running_before || !counts_containers && first.is_some_and(is_started_again) {

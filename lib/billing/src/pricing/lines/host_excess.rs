@@ -59,7 +59,7 @@ impl HostExcess {
             return excess;
         };
         let billed_end = usize::from(scope.terms.tariff.bills == Bills::Highest);
-        for tenants in tenants(scope, priced, book).values().filter(|all| all.len() > 1) {
+        for tenants in tenants(scope, priced, book).values() {
             for (time, size) in sizes(tenants, scope.time, meter) {
                 let loads = loads(tenants, VersionScope { time, ..scope }, priced, scale);
                 for end in 0..2 {
