@@ -20,6 +20,7 @@ only openraft e2l-consensus
 only wasmtime e2l-runtime
 only bollard e2l-collector
 only kube e2l-collector
+only rusqlite e2l-customers
 only spiffe e2l-identity
 
 # The pure core knows nothing of the outside.

@@ -4,6 +4,7 @@ console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers ru
 console.py ADDRESS DIRECTORY demo DEMO_DIR       from the demo's overview to its bill, which is checked on verify.html
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
 console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
+console.py ADDRESS DIRECTORY customers COUNT     the overview sums up so many customers, and links to their bills
 console.py ADDRESS DIRECTORY large-tariff        the list of bills links to a padded tariff
 console.py ADDRESS DIRECTORY verdicts JSON       statements in the console, and files on verify.html, have these verdicts
 console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
@@ -374,6 +375,16 @@ def verdicts(page, cases):
         page.shoot(f"verify-{verdict}")
 
 
+def customers(page, count):
+    page.until("the cost is shown", lambda: "Largest bills" in page.text())
+    assert f"{count}\ncustomers" in page.card("Cost"), page.card("Cost")
+    assert page.browser.execute_script("return document.body.scrollHeight") < 2000
+    page.shoot("customers")
+    page.find(".card a[href^='/bills/']")[0].click()
+    page.says("This statement is valid")
+    page.shoot("account-statement")
+
+
 def times(page):
     page.until("there are cards", lambda: page.find(".card"))
     page.browser.execute_script(LOADED)
@@ -391,6 +402,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "demo": demo, "lies": lies, "overview": overview, "large-tariff": large_tariff, "verdicts": verdicts, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "demo": demo, "lies": lies, "overview": overview, "customers": customers, "large-tariff": large_tariff, "verdicts": verdicts, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -1,15 +1,18 @@
 //! The billing contract. It appends the messages of issuers and customers about tariffs and statements to one
-//! log for each tariff, and rejects those that the rules do not allow. The rules are in the crate in
+//! log for each tariff or account, and rejects those that the rules do not allow. The rules are in the crate in
 //! `terms/`, which readers of the ledger apply as well.
 //!
 //! To write your own contract for an agreement between actors, copy this directory and change `terms/`.
 
+mod registry;
+
 use billing_terms::{
-    EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, MessageOrigin, TariffAction,
-    logs as names,
+    EACH_MESSAGE, Exchange, Inheritances, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, MessageOrigin,
+    Registry, TariffAction, logs as names,
 };
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
+use registry::StoredRegistry;
 
 wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
@@ -28,7 +31,7 @@ fn reject(message: impl Into<String>) -> Rejection {
     }
 }
 
-/// Validates a message, applies it to its tariff's [`Exchange`], and appends it to the tariff's log.
+/// Validates a message, applies it, and appends it to its logs.
 fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     if !billing_terms::ROLES.contains(&context.role.as_str()) {
         return Err(reject(format!(
@@ -43,20 +46,58 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         serde_json::from_slice(argument).map_err(|error| reject(format!("this is no message: {error}")))?;
     // The cast is safe: the peer limits arguments to far less than 4 GiB.
     let length = argument.len() as u32;
-    let log = names::exchange(&message.issuer, &message.tariff);
-    let (mut exchange, is_new) = match state::get(&log) {
-        Some(kept) => (read(&kept)?, false),
-        None => (Exchange::default(), true),
-    };
     let place = MessageOrigin {
         digest: blake3::derive_key("event2ledger v1 value", argument),
         height: context.height,
         time_nano: context.block_time_nano,
     };
+    let append = |log: &[u8]| logs::append_argument(log, 0, length);
+    match &message.deed {
+        TariffAction::Inherit(_) => return Err(reject("only the contract says `inherit`")),
+        TariffAction::Publish(_) if context.actor != message.issuer => {
+            return Err(reject(format!("only {} publishes its plans", message.issuer)));
+        }
+        TariffAction::Publish(plan) => {
+            let mut registry = StoredRegistry(&message.issuer);
+            let mut state = registry.plan(&message.tariff).map_err(reject)?;
+            state.publish(plan, &message.tariff, place).map_err(reject)?;
+            registry.set_plan(&message.tariff, state);
+            append(&names::plan(&message.issuer, &message.tariff));
+            append(&names::accounts(&message.issuer));
+        }
+        _ => {
+            let inheritances = apply(&context.actor, &message, place, append)?;
+            count_said(&context.actor, &message, length)?;
+            for (heir, owners) in inheritances {
+                let note = Message {
+                    issuer: message.issuer.clone(),
+                    tariff: heir,
+                    deed: TariffAction::Inherit(owners),
+                };
+                let json = serde_json::to_vec(&note).map_err(|error| reject(error.to_string()))?;
+                apply(&context.actor, &note, place, |log| logs::append(log, &json))?;
+            }
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// Applies a message to the [`Exchange`] of its tariff or account. `append` adds the message to a log.
+fn apply(
+    actor: &str,
+    message: &Message,
+    place: MessageOrigin,
+    append: impl Fn(&[u8]) -> u64,
+) -> Result<Inheritances, Rejection> {
+    let log = names::exchange(&message.issuer, &message.tariff);
+    let (mut exchange, is_new) = match state::get(&log) {
+        Some(kept) => (read(&kept)?, false),
+        None => (Exchange::default(), true),
+    };
     let was_unanswered = is_unanswered(&exchange);
     exchange.check_room(&message.deed).map_err(reject)?;
-    exchange.apply(&context.actor, &message, place).map_err(reject)?;
-    count_said(&context.actor, &message, length)?;
+    let registered = exchange.register(&mut StoredRegistry(&message.issuer), (actor, message), place);
+    let inheritances = registered.map_err(reject)?;
     if !was_unanswered && is_unanswered(&exchange) {
         count_unanswered(&message.issuer, &exchange.customer, |count| count + 1)?;
     } else if was_unanswered && !is_unanswered(&exchange) {
@@ -66,14 +107,16 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     }
     let kept = serde_json::to_vec(&exchange).map_err(|error| reject(error.to_string()))?;
     state::put(&log, &kept);
-    logs::append_argument(&log, 0, length);
-    if is_new {
+    append(&log);
+    if exchange.account.is_some() {
+        append(&names::accounts(&message.issuer));
+    } else if is_new {
         let name = format!("{}/{}", message.issuer, message.tariff);
         for actor in [&message.issuer, &exchange.customer] {
             logs::append(&names::tariffs(actor), name.as_bytes());
         }
     }
-    Ok(Vec::new())
+    Ok(inheritances)
 }
 
 /// Whether the customer has never agreed to the tariff, and has not declined its newest version.
@@ -153,7 +196,7 @@ impl Guest for Billing {
                 function(
                     SAY,
                     FunctionKind::Invoke,
-                    "Proposes or accepts a tariff, issues, accepts or disputes a statement: see `e2l tariff` and `e2l statement`.",
+                    "Says something about a tariff, a plan, an account or a statement: see `e2l tariff`, `e2l customer` and `e2l statement`.",
                 ),
                 function(
                     "standing",

@@ -46,9 +46,7 @@ pub fn note(context: &CallContext, event: &EventRef, position: u64, is_first_tod
         EventKind::Collector => Vec::new(),
     };
     for index in belongs_to {
-        if let Index::Project(project) = index {
-            owners::open(actor, project);
-        }
+        owners::open(actor, index);
         file_under(index);
     }
 }

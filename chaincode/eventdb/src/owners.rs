@@ -4,7 +4,7 @@ use crate::CallContext;
 use crate::event2ledger::ledger::{logs, state};
 use crate::index::IMAGE;
 use e2l_event::attributes::{IMAGE_LABELS, RESTATED, is_provisional, lists_doubt};
-use e2l_event::labels::{Placement, RELABEL_ACTION};
+use e2l_event::labels::RELABEL_ACTION;
 use e2l_event::logs::{Index, Owner};
 use e2l_event::{Day, EventKind, EventRef, Observation, is_probe};
 
@@ -40,9 +40,8 @@ struct Ownership {
 impl Ownership {
     fn of(event: &EventRef) -> Self {
         let image_labels = event.attribute(IMAGE_LABELS);
-        let placement = Placement::of(|key| event.attribute(key).filter(|_| !lists_doubt(image_labels, key)));
         Self {
-            owner: placement.project.map(Owner::of_project),
+            owner: Owner::of(|key| event.attribute(key).filter(|_| !lists_doubt(image_labels, key))),
             is_provisional: is_provisional(|name| event.attribute(name)),
         }
     }
@@ -52,8 +51,9 @@ impl Ownership {
         match (known, event.action) {
             (None, _) => Some(Self::of(event)),
             (Some(known), RELABEL_ACTION) if known.is_provisional => Some(Self::of(event)),
-            // The id was reused after a lost `destroy`, or a forged event has named another owner.
-            (Some(known), "create" | "running") => Some(Self::of(event))
+            // The id was reused after a lost `destroy`, a forged event has named another owner, or the actors have begun
+            // or ceased to record the owners' label.
+            (Some(known), "create" | "running" | RELABEL_ACTION) => Some(Self::of(event))
                 .filter(|own| own.owner.is_some() && !own.is_provisional && own.owner != known.owner),
             _ => None,
         }
@@ -125,8 +125,10 @@ pub fn note(context: &CallContext, event: &EventRef, (history, position): (&[u8]
         event.id_span()
     };
     if let Some(former) = former.filter(|former| Some(*former) != owner) {
-        // A `labels` says all that the former owner needs. Otherwise its bills read the history.
-        let (from, length) = if event.action == RELABEL_ACTION {
+        // The `labels` that completes a description says all that the former owner needs. Otherwise its bills read the
+        // history.
+        let (from, length) = if event.action == RELABEL_ACTION && known.is_some_and(|one| one.is_provisional)
+        {
             copied
         } else {
             event.id_span()
@@ -170,12 +172,12 @@ fn append(
     }
 }
 
-/// Call this before filing a container under a project. The first time, it notes up to when an older contract has filed
-/// others, which the owner's log lacks.
-pub fn open(actor: &str, project: &str) {
-    let incomplete = Owner::of_project(project).incomplete(actor);
-    if logs::length(&incomplete) == 0 {
-        let list = Index::Project(project).log(actor);
+/// Call this before filing a container in an index. For the first one of an owner, it notes up to when an older contract
+/// has filed others, which the owner's log lacks.
+pub fn open(actor: &str, index: Index<'_>) {
+    let incomplete = Owner::listed_in(index).map(|owner| owner.incomplete(actor));
+    if let Some(incomplete) = incomplete.filter(|log| logs::length(log) == 0) {
+        let list = index.log(actor);
         let last = logs::read(&list, logs::length(&list).saturating_sub(1), 1);
         let lacks_until = last.first().map_or(0, |entry| entry.block_time_nano);
         logs::append(&incomplete, &lacks_until.to_be_bytes());

@@ -65,7 +65,7 @@ function tariff(one, viewer) {
 
 function tariffs({ tariffs, is_deployed, viewer }) {
   if (!is_deployed) return [note("This network has no contract for bills yet."), command("e2l chaincode propose billing")];
-  if (!tariffs.length) return [note("Nobody has proposed a tariff yet."), command("e2l tariff propose docs/tutorials/tariffs/demo.toml")];
+  if (!tariffs.length) return [note("No actor has proposed a tariff to another. `e2l customer list` shows accounts."), command("e2l tariff propose docs/tutorials/tariffs/demo.toml")];
   return tariffs.map((one) => tariff(one, viewer));
 }
 

@@ -1,6 +1,7 @@
 // What usage costs under the viewer's tariffs, whether it is billed yet or not.
 import { quantity, state } from "./bills.js";
 import { bars } from "./chart.js";
+import { askCustomers, customers } from "./customers.js";
 import { command, facts, h, heading, link, name, note, numbers, share, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { addressWith, periodOf, periodPicker } from "./period.js";
@@ -18,7 +19,7 @@ const parties = ({ issuer, customer, tariff }, viewer) => h("p", { class: "soft 
   issuer === viewer ? ["What you bill to ", h("b", {}, customer)] : ["What you pay to ", h("b", {}, issuer)], ", by the tariff ", link(`/bills/${tariff}`, name(tariff)), ".");
 
 const noTariff = (viewer) => [
-  note(name(viewer), " neither issues nor pays an agreed tariff, so nothing has a price yet. A provider proposes one, and its customer agrees."),
+  note(name(viewer), " has no agreed tariff with an actor, so nothing has a price here. A provider proposes one, and its customer agrees."),
   command("e2l tariff propose docs/tutorials/tariffs/demo.toml"),
 ];
 
@@ -41,12 +42,16 @@ function chart(title, { of, steps, bars: days }) {
 }
 
 // A card with the cost of `days.period`, and of each day of `days.chart`. `draw` makes the elements for one
-// tariff.
-function costPanel(title, days, draw, options) {
+// tariff. With `listed`, a viewer with many customers gets their sum and so many bills instead.
+function costPanel(title, days, draw, { listed, ...options }) {
+  const each = ({ viewer, tariffs }) => (tariffs.length ? tariffs.map((one) => h("article", {}, parties(one.of, viewer), draw(one))) : noTariff(viewer));
   return panel(title, {
     ...options,
-    load: (options) => ask({ ask: "cost", ...days, now: Date.now() }, options),
-    draw: ({ viewer, tariffs }) => (tariffs.length ? tariffs.map((one) => h("article", {}, parties(one.of, viewer), draw(one))) : noTariff(viewer)),
+    load: async (options) => {
+      const many = listed && await askCustomers(listed, options);
+      return many?.answer ? many : ask({ ask: "cost", ...days, now: Date.now() }, options);
+    },
+    draw: (answer) => (answer.largest ? customers(answer) : each(answer)),
   });
 }
 
@@ -60,7 +65,7 @@ export function thisMonth(signal) {
     chart("The last 30 days", { of, ...rest }),
   ];
   // This reads every container of the month, so it is not repeated for each block.
-  return costPanel("Cost", { period: DAYS["this-month"], chart: DAYS["30d"] }, draw, { signal, live: true, leastRest: MINUTE });
+  return costPanel("Cost", { period: DAYS["this-month"], chart: DAYS["30d"] }, draw, { signal, listed: 6, live: true, leastRest: MINUTE });
 }
 
 // The card with one container's cost.

@@ -3,6 +3,7 @@
 use crate::commands::bench::BenchArgs;
 use crate::commands::chaincode::ChaincodeCommand;
 use crate::commands::console::ConsoleArgs;
+use crate::commands::customer::CustomerCommand;
 use crate::commands::demo::DemoArgs;
 use crate::commands::doctor::DoctorArgs;
 use crate::commands::events::EventsArgs;
@@ -28,7 +29,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "demo", "console", "events", "history", "usage", "export", "verify",
         ],
     ),
-    ("Providers and customers", &["tariff", "statement", "reconcile"]),
+    (
+        "Providers and customers",
+        &["tariff", "customer", "statement", "reconcile"],
+    ),
     ("Administrators", &["network", "proposal"]),
     ("Operators and auditors", &["status", "doctor", "peer", "bench"]),
     ("Developers", &["chaincode"]),
@@ -100,9 +104,12 @@ pub enum Command {
     /// Exit code 0 means that a bill may be paid, 1 that it is not valid, and 3 that a person must decide.
     /// A file cannot show that it was cancelled or paid later: `e2l statement accept` checks that too.
     Verify(VerifyArgs),
-    /// Agree on what containers cost
+    /// Publish plans, or agree on what containers cost
     #[command(subcommand)]
     Tariff(TariffCommand),
+    /// Add, change and end customers who have no keys
+    #[command(subcommand)]
+    Customer(CustomerCommand),
     /// Compute, issue, accept or dispute bills
     #[command(subcommand)]
     Statement(StatementCommand),

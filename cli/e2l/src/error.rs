@@ -33,6 +33,8 @@ pub struct CliError {
     exit: Exit,
     /// Whether standard output was closed (as by `| head`), so that no message is printed.
     quiet: bool,
+    /// Whether no peer has answered as asked.
+    of_network: bool,
 }
 
 /// Result of a command.
@@ -45,6 +47,7 @@ impl CliError {
             next: next.into(),
             exit,
             quiet: false,
+            of_network: false,
         }
     }
 
@@ -98,6 +101,11 @@ impl CliError {
         &self.next
     }
 
+    /// Whether the peers are the cause, so that another question would fail too.
+    pub fn is_of_network(&self) -> bool {
+        self.of_network
+    }
+
     /// Whether no message should be printed, because standard output was closed.
     pub fn is_quiet(&self) -> bool {
         self.quiet
@@ -125,6 +133,15 @@ impl From<DevnetError> for CliError {
             DevnetError::File { action, path, source } => Self::file(action, &path, &source),
             DevnetError::Unusable { message, next_step } => Self::usage(message, next_step),
         }
+    }
+}
+
+impl From<e2l_customers::FileError> for CliError {
+    fn from(error: e2l_customers::FileError) -> Self {
+        Self::usage(
+            error,
+            "run as the user who owns it, restore it from a backup, or name another with E2L_CUSTOMERS",
+        )
     }
 }
 
@@ -246,6 +263,9 @@ impl From<ClientError> for CliError {
                 "run the same release on both sides, and see the peer's log",
             ),
         };
-        Self::new(exit, error, next)
+        Self {
+            of_network: true,
+            ..Self::new(exit, error, next)
+        }
     }
 }

@@ -4,8 +4,8 @@ use crate::args::{Cli, Command};
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
 use crate::commands::{
-    bench, chaincode, console, demo, doctor, events, export, history, network, peer, proposal, shell,
-    statement, status, tariff, usage, verify,
+    bench, chaincode, console, customer, demo, doctor, events, export, history, network, peer, proposal,
+    shell, statement, status, tariff, usage, verify,
 };
 use crate::error::{CliError, CliResult, Exit};
 use crate::output::format_from_variable;
@@ -109,7 +109,7 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Network(NetworkCommand::Prepare(args)) => {
             network::found::prepare(args, cli.global.actor(&around))
         }
-        Command::Network(NetworkCommand::Assemble(args)) => network::found::assemble(args),
+        Command::Network(NetworkCommand::Assemble(args)) => network::found::assemble(args, &cli.global.allow),
         Command::Network(NetworkCommand::Finish(args)) => network::found::finish(args),
         Command::Network(NetworkCommand::Plan(args)) => network::plan::run(args, cli.global.format(&around)?),
         Command::Network(NetworkCommand::Cert(command)) => network::cert::run(command, &settings()?),
@@ -161,6 +161,10 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Tariff(command) => {
             let role = command.role();
             with_session(settings()?, role, async |s| tariff::run(s, command).await)
+        }
+        Command::Customer(command) => {
+            let role = command.role();
+            with_session(settings()?, role, async |s| customer::run(s, command).await)
         }
         Command::Reconcile(args) => with_session(settings()?, Role::Client, async |s| {
             statement::reconcile(s, args).await

@@ -12,7 +12,8 @@ use crate::values::overrides::Override;
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
 };
-use e2l_devnet::read_genesis;
+use e2l_customers::CustomerFile;
+use e2l_devnet::{Profile, read_genesis};
 use e2l_identity::{
     EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, read_certificate, unix_now,
 };
@@ -37,6 +38,7 @@ pub struct Session {
     format: Format,
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
+    customers: PathBuf,
     read_limit: u64,
     allowed: Vec<Override>,
     /// Actors whose peers are asked first.
@@ -93,7 +95,13 @@ impl Session {
             ),
             IdentitySource::Profile(_) => String::new(),
         };
+        // In a network's directory, all roles share the file beside the administrator's profile.
+        let customers = settings.customers.unwrap_or_else(|| {
+            let directory = material.key.ancestors().nth(2).unwrap_or(Path::new("."));
+            directory.join(Role::Admin.as_str()).join(Profile::CUSTOMERS)
+        });
         Ok(Self {
+            customers,
             flags,
             client: LedgerClient::following(peers, &tls, options, introduction)?,
             anchor,
@@ -347,6 +355,14 @@ impl Session {
     /// Returns the path of the checkpoint file, if one is named.
     pub fn checkpoint(&self) -> Option<&Path> {
         self.checkpoint.as_deref()
+    }
+
+    /// Opens the file with the personal details of the actor's customers, which need not exist.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn customers(&self) -> CliResult<CustomerFile> {
+        Ok(CustomerFile::open(&self.customers)?)
     }
 
     /// Returns the header of the genesis block.

@@ -108,6 +108,8 @@ impl Global {
             format: format.unwrap_or_default(),
             timeout,
             checkpoint: self.checkpoint(around, profile),
+            customers: (set(around, "E2L_CUSTOMERS").map(PathBuf::from))
+                .or_else(|| profile?.customers.clone()),
             read_limit: self.read_limit(around)?,
             allowed: self.allow.clone(),
             place,
@@ -209,6 +211,8 @@ pub struct Settings {
     pub timeout: Duration,
     /// File of the last checkpoint.
     pub checkpoint: Option<PathBuf>,
+    /// The customers' file, unless it is the default one of a network's directory.
+    pub customers: Option<PathBuf>,
     /// Bytes of memory that one answer may take.
     pub read_limit: u64,
     /// The refusals that the caller overrides.

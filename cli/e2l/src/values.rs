@@ -1,6 +1,7 @@
 //! Parsers for the values of options that several commands have.
 
 pub(crate) mod collector_name;
+pub(crate) mod day;
 pub(crate) mod limits;
 pub(crate) mod month;
 pub(crate) mod overrides;

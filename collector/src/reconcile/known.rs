@@ -481,8 +481,7 @@ impl Known {
         }
         self.make_room();
         let mut container = Container::new(inferred && action == Action::Create, labels_from(event));
-        container.lacks_description =
-            is_provisional(|name| event.attributes.get(name).map(String::as_str));
+        container.lacks_description = is_provisional(|name| event.attributes.get(name).map(String::as_str));
         container.stated_nano = event.received_nano;
         container.unread = self.unread.clone().filter(|_| action != Action::Create);
         container.note(event, inferred);

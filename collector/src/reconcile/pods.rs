@@ -3,7 +3,7 @@
 //! If the containers' own limits add up to more than the pod's, each gets a part of the pod's, in proportion to what it
 //! could use alone. What the pod requests beyond its containers' own requests is divided equally.
 
-use super::{Inventory, Known, inferred};
+use super::{Inventory, Known, PodLimits, inferred};
 use e2l_ledger::Action;
 use e2l_ledger::attributes::POD_SHARE;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};

@@ -18,7 +18,7 @@ use futures::executor::block_on;
 use std::sync::Arc;
 
 /// 1.00 for each of these units.
-fn one_euro(units: &[Unit]) -> Tariff {
+pub fn one_euro(units: &[Unit]) -> Tariff {
     let tariff = price_list();
     let line = |unit: &Unit| Rate {
         name: format!("{unit:?}"),
@@ -35,7 +35,7 @@ fn one_euro(units: &[Unit]) -> Tariff {
     }
 }
 
-fn with(mut event: Event, attributes: &[(&str, &str)]) -> Event {
+pub fn with(mut event: Event, attributes: &[(&str, &str)]) -> Event {
     let added = attributes
         .iter()
         .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
@@ -62,7 +62,7 @@ fn gap(name: &str, from: i64, to: i64) -> Event {
 }
 
 /// Every byte of a file, with its proofs unpacked.
-fn decoded(file: &StatementFile) -> String {
+pub fn decoded(file: &StatementFile) -> String {
     String::from_utf8_lossy(&file.answers().unwrap().to_pieces()).into_owned()
         + &serde_json::to_string(file).unwrap()
 }
@@ -72,7 +72,7 @@ fn is_private(file: &StatementFile) -> bool {
 }
 
 /// A verifier that has only the file computes the same statement.
-fn assert_complete(hosting: &Hosting, file: &StatementFile) {
+pub fn assert_complete(hosting: &Hosting, file: &StatementFile) {
     let anchor = Arc::new(Anchor::checked(&hosting.genesis_file().genesis));
     block_on(verify_bill(file, "", anchor, None)).unwrap();
 }

@@ -1,6 +1,7 @@
 //! Bills of random months with outages, checked by the verifier that was written from the specification.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod accounts;
 mod host;
 mod tariffs;
 
@@ -20,6 +21,12 @@ fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
+fn write_genesis(hosting: &Hosting, directory: &Path) {
+    std::fs::create_dir_all(directory).unwrap();
+    let json = serde_json::to_vec(&hosting.genesis_file()).unwrap();
+    std::fs::write(directory.join("genesis.json"), json).unwrap();
+}
+
 /// Writes the genesis and the three bills of a random ledger into a directory.
 fn write_bills(seed: u64, directory: &Path) {
     let mut random = fastrand::Rng::with_seed(seed);
@@ -28,12 +35,7 @@ fn write_bills(seed: u64, directory: &Path) {
     versions.for_each(|version| hosting.agree_on(version));
     hosting.now = month(0) - 12 * DAY;
     let mut host = RandomHost::new(random.fork());
-    std::fs::create_dir_all(directory).unwrap();
-    std::fs::write(
-        directory.join("genesis.json"),
-        serde_json::to_vec(&hosting.genesis_file()).unwrap(),
-    )
-    .unwrap();
+    write_genesis(&hosting, directory);
     for until in [month(0) + random.i64(5..20) * DAY, month(1), month(2)] {
         // An outage can outlast a period, and the next statement then corrects it.
         host.run_until(&mut hosting, until + DAY + HOUR);

@@ -1,6 +1,7 @@
 //! The crate's tests are one program: each file would link RocksDB and the engine for itself, which takes longer than the tests.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod accounts;
 mod common;
 mod determinism;
 mod events_contract;

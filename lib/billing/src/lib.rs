@@ -10,7 +10,8 @@
 //!            messages  containers' events                         with its proofs
 //! ```
 //!
-//! [`BilledRuns`] finds which statements bill a container's time, and [`reconcile()`] compares another
+//! An account's [`Record`] turns its changes and plans into versions of a tariff, so it is priced by the same code.
+//! [`Accounts`] has all of an issuer's. [`BilledRuns`] finds which statements bill a container's time, and [`reconcile()`] compares another
 //! system's bill with a statement. Money is counted in [`Exact`] fractions, and each line is rounded once.
 //! Whether a statement is valid is decided in `e2l-query`.
 //!
@@ -51,31 +52,38 @@ mod statement;
 mod tariff;
 
 pub use error::BillingError;
-pub use fetch::{Draft, Fetcher, Until};
-pub use file::{StatementFile, UnreadableFile, difference as page_difference, is_saved_by_browser};
-pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
+pub use fetch::{Draft, Fetcher, Until, fetch_accounts};
+pub use file::{
+    Details, Salted, StatementFile, UnreadableFile, difference as page_difference, is_saved_by_browser,
+};
+pub use money::{Exact, decimals_of, exact, fixed, parse as parse_exact, round, shortened, sum_in_words};
 pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
 pub use pricing::cost::{ContainerCost, Cost};
 pub use pricing::coverage::Coverage;
 pub use pricing::evidence::{Evidence, Recordings};
 pub use pricing::findings::Findings;
+pub use pricing::journal::{Dates, Sums};
 pub use pricing::lines::run_parts::{RunPart, sort_by_container};
 pub use pricing::parties::Succession;
 pub use pricing::preview::{Affected, Preview};
 pub use pricing::statement::Pricing;
 pub use pricing::swarm_claims::SwarmClaims;
 pub use pricing::unconfirmed::UnconfirmedRuns;
+pub use pricing::unpaid::Unassigned;
 pub use pricing::witnesses::{Unwitnessed, Witnesses};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, DifferenceKind, Precision, reconcile};
 pub use statement::focus;
 pub use statement::text::{Note, Row, deed_in_words};
 pub use statement::{
-    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, NamedContainers, RULES, Reporting,
-    ServiceAmount, Statement, TaxAmount, TierPart,
+    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, NamedContainers, OfAccount, PlanUse,
+    RULES, Reporting, ServiceAmount, Statement, TaxAmount, TierPart,
 };
+pub use tariff::account::AccountTerms;
+pub use tariff::accounts::{Accounts, Batch};
 pub use tariff::changes::{Change, changes};
+pub use tariff::plan::{Plan, Publication};
 pub use tariff::record::{Record, State, TariffMessage, TariffName, accepted_periods, statement_of};
-pub use tariff::terms::Terms;
+pub use tariff::terms::{Subscription, Terms};
 pub use tariff::units::unit_name;
 
 /// The billing contract's messages, rules and log names.

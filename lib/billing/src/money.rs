@@ -83,6 +83,12 @@ pub fn fixed(amount: &Exact, decimals: u8) -> String {
     }
 }
 
+/// Returns the number of decimal places that a number is written with.
+pub fn decimals_of(amount: &str) -> u8 {
+    let fraction = amount.split_once('.').map_or("", |(_, fraction)| fraction);
+    u8::try_from(fraction.len()).unwrap_or(u8::MAX)
+}
+
 /// Formats a number without loss: as a decimal if that terminates, and otherwise as a fraction such as `1/3`.
 pub fn exact(number: &Exact) -> String {
     let mut decimals = 0_u8;
@@ -116,6 +122,20 @@ pub fn shortened(number: &str, decimals: u8) -> String {
         Some(_) => text.trim_end_matches('0').trim_end_matches('.').to_owned(),
         None => text,
     }
+}
+
+/// Adds up amounts, each with its currency, such as `12.50 EUR and 300 JPY`.
+pub fn sum_in_words<'a>(amounts: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+    let mut sums = std::collections::BTreeMap::<_, (Exact, u8)>::new();
+    for (amount, currency) in amounts {
+        let (sum, decimals) = sums.entry(currency).or_default();
+        *sum += number(amount);
+        *decimals = decimals_of(amount).max(*decimals);
+    }
+    let each = sums
+        .iter()
+        .map(|(currency, (sum, decimals))| format!("{} {currency}", fixed(sum, *decimals)));
+    Vec::from_iter(each).join(" and ")
 }
 
 #[cfg(test)]

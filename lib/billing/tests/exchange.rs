@@ -15,6 +15,7 @@ fn issue(number: u32, height: u64) -> Message {
         lines: 1,
         total: "0".to_owned(),
         corrects: Default::default(),
+        taxes: Vec::new(),
         extras: Vec::new(),
         digest: "0".repeat(64),
     };

@@ -11,6 +11,9 @@ pub const MAX_VALUE: usize = 512;
 /// recorded label keys.
 pub const RELABEL_ACTION: &str = "labels";
 
+/// Label that files a container under another owner than its project, in networks that record it.
+pub const OWNER: &str = "e2l.owner";
+
 /// Label with the name of a Compose project.
 pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";
 /// Label with the name of a Compose service.

@@ -5,7 +5,7 @@
 //! slash, and any part that may contain one comes last.
 
 use crate::day::Day;
-use crate::labels::MAX_VALUE;
+use crate::labels::{MAX_VALUE, OWNER, Placement};
 use crate::subject::{Subject, short};
 
 /// Name of the log that lists every actor that has recorded an event, in the order of their first events.
@@ -198,14 +198,27 @@ pub fn heartbeats(actor: &str, collector: &str) -> Vec<u8> {
 }
 
 /// What a container is filed under, so that a bill can have one customer's events and nobody else's.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Owner(pub Vec<u8>);
 
 impl Owner {
-    /// Returns the owner of a project's containers.
-    pub fn of_project(name: &str) -> Self {
-        let name = name.as_bytes();
-        Self([b"project=", name.get(..MAX_VALUE).unwrap_or(name)].concat())
+    /// Returns the owner of a container with these labels: the value of its label [`OWNER`], or else its project.
+    pub fn of<'a>(label: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+        Self::listed_in(match label(OWNER).filter(|value| !value.is_empty()) {
+            Some(value) => Index::Label { key: OWNER, value },
+            None => Index::Project(Placement::of(label).project?),
+        })
+    }
+
+    /// Returns the owner that an index stands for, if it is that of a project or of the label [`OWNER`].
+    pub fn listed_in(index: Index<'_>) -> Option<Self> {
+        let (key, value): (&[&str], _) = match index {
+            Index::Project(name) => (&["project"], name.as_bytes()),
+            Index::Label { key: OWNER, value } => (&["label:", OWNER], value.as_bytes()),
+            _ => return None,
+        };
+        let value = value.get(..MAX_VALUE).unwrap_or(value);
+        Some(Self([key.concat().as_bytes(), b"=", value].concat()))
     }
 
     /// Names the log of the events that an actor's collectors have recorded of this owner's containers.

@@ -111,6 +111,19 @@ pub async fn verify_bill(
     if shown.network != *anchor.network() {
         return Err(wrong("it is of another network than the genesis"));
     }
+    let details = shown
+        .account
+        .as_ref()
+        .and_then(|account| account.details.as_ref());
+    if file
+        .buyer
+        .as_ref()
+        .is_some_and(|buyer| Some(&buyer.digest()) != details)
+    {
+        return Err(wrong(
+            "its buyer is not the one that the ledger has for the account",
+        ));
+    }
     let answers = file.answers().ok_or_else(|| wrong("its proofs cannot be read"))?;
     let block = answers
         .verify(&anchor)
@@ -146,7 +159,8 @@ pub async fn verify_bill(
     {
         return Err(InvalidBill::Page { shown, proven });
     }
-    let stranger = viewer.filter(|viewer| *viewer != shown.issuer && *viewer != shown.customer);
+    let stranger =
+        viewer.filter(|viewer| *viewer != shown.issuer && *viewer != shown.customer && !record.is_account());
     let text = stranger.map(|viewer| {
         format!(
             "NOT FOR YOU: {} has agreed to its tariff, and not {viewer}",

@@ -120,7 +120,8 @@ impl<S: Source> Reader<'_, S> {
         add_missing_consent(&mut verdict, record, statement, self.verifier.anchor());
         verdict.waive(|kind| match kind {
             ReasonKind::SelfBilled => self.viewer == statement.issuer,
-            kind => kind.is_settled_by_acceptance() && record.is_accepted(statement.number),
+            ReasonKind::IssuerOnly => record.is_account() && self.viewer == statement.issuer,
+            kind => kind.is_settled_by_acceptance() && record.is_settled(statement.number),
         });
         Ok(verdict)
     }
@@ -190,7 +191,7 @@ impl<S: Source> Reader<'_, S> {
 fn height_before_issue(record: &Record, statement: &Statement) -> Option<u64> {
     let (_, message) = record.issued(statement.number)?;
     let height = message.height.saturating_sub(1);
-    (height > statement.height && !record.is_accepted(statement.number)).then_some(height)
+    (height > statement.height && !record.is_settled(statement.number)).then_some(height)
 }
 
 /// Says what was not checked for want of proofs. No file of version 1 has the Swarm managers' lists, so that is
@@ -307,7 +308,12 @@ fn add_missing_consent(verdict: &mut Verdict, record: &Record, statement: &State
         currency,
         ..
     } = statement;
-    if issuer == customer {
+    if record.is_account() {
+        let text = format!(
+            "its amounts follow from the record, but only {issuer} vouches for that: the account {customer} has no keys"
+        );
+        verdict.add(ReasonKind::IssuerOnly, [text]);
+    } else if issuer == customer {
         verdict.add(
             ReasonKind::SelfBilled,
             [format!(

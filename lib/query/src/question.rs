@@ -1,6 +1,7 @@
 //! The questions as data, and their dispatch.
 
 use crate::cost::{ContainerCost, Costs, Days, PeriodCost};
+use crate::customers::Customers;
 use crate::error::{QueryError, QueryResult};
 use crate::find::Found;
 use crate::history::History;
@@ -93,6 +94,13 @@ pub enum Question {
         /// The container's full id.
         id: String,
     },
+    /// The viewer's customers and newest bills, if it has many.
+    Customers {
+        /// How many of the largest bills to list.
+        listed: usize,
+        /// The current time.
+        now: Time,
+    },
     /// The tariffs and statements that await the viewer's decision.
     Tasks,
     /// All tariffs with their statements.
@@ -139,6 +147,8 @@ pub enum Answer {
     Cost(Costs<PeriodCost>),
     /// Answers [`Question::ContainerCost`].
     ContainerCost(Costs<ContainerCost>),
+    /// Answers [`Question::Customers`].
+    Customers(Option<Customers>),
     /// Answers [`Question::Tasks`].
     Tasks(Vec<Task>),
     /// Answers [`Question::Bills`] and [`Question::Tariff`].
@@ -243,6 +253,7 @@ impl Question {
             Self::Blocks { from, count } => Answer::Blocks(reader.blocks(from, count, newest).await?),
             Self::Cost { period, chart, now } => Answer::Cost(reader.cost(&period, &chart, now).await?),
             Self::ContainerCost { id } => Answer::ContainerCost(reader.container_cost(&id).await?),
+            Self::Customers { listed, now } => Answer::Customers(reader.customers(listed, now).await?),
             Self::Tasks => Answer::Tasks(reader.tasks().await?),
             Self::Bills => Answer::Bills(reader.bills().await?),
             Self::Tariff { tariff } => {

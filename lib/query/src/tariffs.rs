@@ -4,7 +4,7 @@ use crate::error::{QueryError, QueryResult};
 use crate::json::{self, Time};
 use crate::reader::Reader;
 use e2l_billing::contract::{Exchange, Exclusion, TariffAction, logs};
-use e2l_billing::{CHAINCODE, Record, State, TariffMessage, TariffName, Terms, deed_in_words};
+use e2l_billing::{CHAINCODE, Record, State, TariffMessage, TariffName, Terms};
 use e2l_ledger::Digest;
 use e2l_reader::{Source, actors_of};
 use serde::Serialize;
@@ -298,7 +298,7 @@ impl From<&TariffMessage> for Message {
     fn from(message: &TariffMessage) -> Self {
         Self {
             deed: message.deed.clone(),
-            words: deed_in_words(&message.deed),
+            words: message.in_words(),
             by: message.by.actor.clone(),
             time: Time(message.time_nano),
             tx_id: message.transaction,

@@ -69,6 +69,17 @@ impl<S: Source> Reader<'_, S> {
                 );
             }
         }
+        for record in self.own_accounts().await? {
+            for number in record.valid_before(u32::MAX) {
+                if let Some(State::Disputed(_)) = record.state_of(number) {
+                    add(
+                        format!("{}/{number}", record.name),
+                        format!("{} disputes a bill", record.name.name),
+                        "`e2l statement show` has the reason.".to_owned(),
+                    );
+                }
+            }
+        }
         let agreed = own
             .agreed
             .iter()

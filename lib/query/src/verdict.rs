@@ -107,7 +107,9 @@ impl ReasonKind {
                 "look at the history of these containers, and dispute what is wrong"
             }
             Self::Draft => "ask for the issued statement",
-            Self::IssuerOnly => "ask for a network that its issuer has not founded or run alone",
+            Self::IssuerOnly => {
+                "compare it with your own records, or ask for a network that its issuer has not founded or run alone"
+            }
             Self::SelfBilled | Self::OtherCustomer => "pay only under a tariff that you have agreed to",
             Self::OldRules => "ask its issuer to upgrade, to cancel it and to issue it again",
             Self::AddedCharges => "check the added charges against what you have ordered",

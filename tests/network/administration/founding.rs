@@ -185,6 +185,24 @@ fn three_actors_found_a_network_that_bills_and_no_key_leaves_its_machine() {
 }
 
 #[test]
+fn a_provider_founds_alone_if_it_says_so() {
+    let machines = Machines::prepared();
+    succeed(&mut machines.e2l(
+        "provider",
+        &["network", "assemble", "acme", "--allow", "sole-founder"],
+    ));
+    succeed(&mut machines.e2l("provider", &["network", "finish", "acme"]));
+    let _peer = start_peer(&machines.directory("provider").join("actors/provider/peer"));
+    let plan = repository().join("docs/tutorials/tariffs/basic.toml");
+    succeed(machines.e2l("provider", &["tariff", "publish"]).arg(plan));
+    succeed(&mut machines.e2l(
+        "provider",
+        &["customer", "add", "c1", "--plan", "basic", "--name", "Example"],
+    ));
+    assert!(succeed(&mut machines.e2l("provider", &["customer", "list"])).contains("Example"));
+}
+
+#[test]
 fn nobody_founds_alone_or_in_anothers_name_or_on_other_terms() {
     let machines = Machines::prepared();
     let (assemble, finish) = (["network", "assemble", "acme"], ["network", "finish", "acme"]);

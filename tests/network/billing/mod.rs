@@ -1,5 +1,6 @@
 //! Usage, tariffs, statements and the console.
 
+mod accounts;
 pub mod console;
 pub mod statements;
 mod usage;

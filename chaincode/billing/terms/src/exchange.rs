@@ -1,17 +1,18 @@
 //! The state machine of a tariff and its statements: which side may send which message, and when.
 
 use crate::MAX_OPEN_VERSIONS;
+use crate::account::Account;
 use crate::exclusions::{Exclusions, Side};
 use crate::message::{Issued, Message, MessageOrigin, TariffAction};
-use crate::tariff::{Extra, Tariff, is_text};
+use crate::tariff::{Extra, Tariff, is_digest, is_name, is_text, say};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// Maximum number of [`Extra`] amounts in a statement.
-const MAX_EXTRAS: usize = 100;
+pub(crate) const MAX_EXTRAS: usize = 100;
 /// Maximum number of a tariff's statements, and of its versions. It bounds the tariff's [`Exchange`], which
 /// the contract stores as a single value.
-const MAX_OF_TARIFF: usize = 1000;
+pub(crate) const MAX_OF_TARIFF: usize = 1000;
 /// Highest line number that can be disputed.
 const MAX_LINE: u32 = 100_000;
 /// Maximum number of open disputes in one statement.
@@ -54,12 +55,19 @@ pub struct StatementState {
     /// or cancelled.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub digest: String,
+    /// How many charges had been noted for the account when the statement was issued.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub charges: usize,
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 /// The current state of a tariff and its statements, built by applying its messages in ledger order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exchange {
-    /// The actor who pays.
+    /// The actor who pays, or the account's handle.
     pub customer: String,
     /// The currency of all statements.
     pub currency: String,
@@ -75,6 +83,9 @@ pub struct Exchange {
     /// The events that statements leave out.
     #[serde(default, skip_serializing_if = "Exclusions::is_empty")]
     pub exclusions: Exclusions,
+    /// What an account has in place of versions; `None` for a tariff between actors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<Account>,
 }
 
 /// Why a message is refused.
@@ -86,8 +97,16 @@ impl Exchange {
     /// # Errors
     /// The actor may not send this message, or not in the current state. The state is then unchanged.
     pub fn apply(&mut self, actor: &str, message: &Message, place: MessageOrigin) -> Result<(), Refused> {
-        let side = self.side_of(actor, message)?;
+        let side = match self.is_of_account(&message.deed) {
+            true => self.side_in_account(actor, message)?,
+            false => self.side_of(actor, message)?,
+        };
         match &message.deed {
+            TariffAction::Publish(_) => Err("a plan has a log of its own".to_owned()),
+            TariffAction::Change(_) | TariffAction::Charge(_) | TariffAction::Inherit(_) => {
+                self.change_account(message, place)
+            }
+            TariffAction::End { .. } if self.account.is_some() => self.change_account(message, place),
             TariffAction::Propose(tariff) => self.propose(tariff, &message.tariff, place),
             TariffAction::Agree { version, digest } => self.agree(*version, digest),
             TariffAction::Decline { version } => self
@@ -115,13 +134,96 @@ impl Exchange {
                 line,
                 text,
             } => {
-                readable(text)?;
+                self.readable(text)?;
                 self.disputed(*statement, *line).map(drop)
             }
             TariffAction::Withdraw { statement, line } => {
                 self.disputed(*statement, *line)?.disputed.remove(line);
                 Ok(())
             }
+        }
+    }
+
+    /// Returns whether this is an account, or the deed would open one.
+    fn is_of_account(&self, deed: &TariffAction) -> bool {
+        self.account.is_some() || self.customer.is_empty() && matches!(deed, TariffAction::Change(_))
+    }
+
+    /// Checks that the actor may send this kind of message about an account. The issuer passes on what the customer says.
+    fn side_in_account(&self, actor: &str, message: &Message) -> Result<Side, Refused> {
+        match message.deed {
+            _ if actor != message.issuer => Err(format!("only {} may say that", message.issuer)),
+            _ if !is_name(&message.tariff) => Err("a handle has 1 to 64 of a-z, 0-9 and -".to_owned()),
+            TariffAction::Propose(_)
+            | TariffAction::Agree { .. }
+            | TariffAction::Decline { .. }
+            | TariffAction::Retract { .. }
+            | TariffAction::Exclude(_)
+            | TariffAction::Include(_) => Err(format!(
+                "{} is a customer's account, which has no versions and no exclusions",
+                message.tariff
+            )),
+            _ => Ok(Side {
+                is_issuer: true,
+                is_customer: true,
+            }),
+        }
+    }
+
+    fn change_account(&mut self, message: &Message, place: MessageOrigin) -> Result<(), Refused> {
+        let mut account = self.account.clone().unwrap_or_default();
+        let is_billed = |nano: i64| self.billed_until().is_some_and(|until| nano < until);
+        match &message.deed {
+            TariffAction::Change(change) => {
+                say(!is_billed(change.from_nano), "that day is billed already")?;
+                say(
+                    self.until_nano.is_none_or(|until| change.from_nano < until),
+                    "the account has ended by that day",
+                )?;
+                account.change(change)?;
+            }
+            TariffAction::End { until_nano } => {
+                say(!is_billed(*until_nano), "that day is billed already")?;
+                say(
+                    !self.until_nano.is_some_and(is_billed),
+                    "the account has ended, and that is billed",
+                )?;
+                say(
+                    account.since_nano <= *until_nano,
+                    "the account begins after that day",
+                )?;
+                self.until_nano = Some(*until_nano).filter(|until| *until < i64::MAX);
+            }
+            TariffAction::Charge(extra) => {
+                extra.check()?;
+                say(
+                    self.unbilled_charges().len() < MAX_EXTRAS,
+                    "100 credits and charges wait for the next statement, which is the limit",
+                )?;
+                account.charges += 1;
+            }
+            _ => {}
+        }
+        account.height = place.height;
+        self.customer.clone_from(&message.tariff);
+        self.account = Some(account);
+        Ok(())
+    }
+
+    /// Returns which of an account's charges no statement has, counted from 0.
+    pub fn unbilled_charges(&self) -> std::ops::Range<usize> {
+        let last = self.statements.iter().rfind(|statement| !statement.is_cancelled);
+        last.map_or(0, |last| last.charges)..self.account.as_ref().map_or(0, |account| account.charges)
+    }
+
+    /// Checks a dispute's reason or its answer. Those of accounts are personal, and stay off the ledger.
+    fn readable(&self, text: &str) -> Result<(), Refused> {
+        match self.account {
+            Some(_) => say(
+                is_digest(text),
+                "an account's dispute has only the digest of its text",
+            ),
+            None => say(is_text(text), "a text has 1 to 256 visible characters"),
         }
     }
 
@@ -135,6 +237,13 @@ impl Exchange {
             deed if customer.is_empty() && !matches!(deed, TariffAction::Propose(_)) => Err(format!(
                 "{issuer} has proposed no tariff `{}`",
                 message.tariff.escape_debug()
+            )),
+            TariffAction::Publish(_)
+            | TariffAction::Change(_)
+            | TariffAction::Charge(_)
+            | TariffAction::Inherit(_) => Err(format!(
+                "{} is a tariff with the actor {customer}, and no account",
+                message.tariff
             )),
             TariffAction::Propose(_)
             | TariffAction::Retract { .. }
@@ -173,8 +282,11 @@ impl Exchange {
         last.map(|statement| statement.until_nano)
     }
 
-    /// The newest version on which both sides have agreed.
+    /// The newest version on which both sides have agreed. For an account, the number of its changes.
     pub fn agreed_version(&self) -> Option<u32> {
+        if let Some(account) = &self.account {
+            return Some(account.changes);
+        }
         let place = self.versions.iter().rposition(|version| version.is_agreed)?;
         u32::try_from(place + 1).ok()
     }
@@ -294,6 +406,13 @@ impl Exchange {
             ));
         }
         self.check_agreed()?;
+        if self
+            .account
+            .as_ref()
+            .is_some_and(|account| issued.height < account.height)
+        {
+            return Err("the account has changed meanwhile: compute the statement again".to_owned());
+        }
         if self.agreed_version() != Some(issued.version) {
             return Err("another version was agreed on meanwhile: compute the statement again".to_owned());
         }
@@ -315,12 +434,7 @@ impl Exchange {
         if before.is_some_and(|before| issued.height < before.height) {
             return Err("a statement's height must not be below that of the one before".to_owned());
         }
-        let is_digest = issued.digest.len() == 64
-            && issued
-                .digest
-                .bytes()
-                .all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-        if !is_digest || !is_text(&issued.total) || issued.extras.len() > MAX_EXTRAS {
+        if !is_digest(&issued.digest) || !is_text(&issued.total) || issued.extras.len() > MAX_EXTRAS {
             return Err("the statement's digest, total or extras are malformed".to_owned());
         }
         issued.extras.iter().try_for_each(Extra::check)?;
@@ -331,6 +445,7 @@ impl Exchange {
             is_cancelled: false,
             disputed: BTreeSet::new(),
             digest: place.hex_digest(),
+            charges: self.unbilled_charges().end,
         });
         Ok(())
     }
@@ -402,7 +517,7 @@ impl Exchange {
     }
 
     fn dispute(&mut self, number: u32, line: u32, reason: &str) -> Result<(), Refused> {
-        readable(reason)?;
+        self.readable(reason)?;
         let statement = self.statement(number)?;
         if statement.is_accepted {
             return Err(format!("statement {number} was accepted"));
@@ -426,12 +541,5 @@ impl Exchange {
             true => Ok(statement),
             false => Err(format!("line {line} of statement {number} is not disputed")),
         }
-    }
-}
-
-fn readable(text: &str) -> Result<(), Refused> {
-    match is_text(text) {
-        true => Ok(()),
-        false => Err("a text has 1 to 256 visible characters".to_owned()),
     }
 }

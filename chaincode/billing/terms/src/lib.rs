@@ -5,6 +5,9 @@
 //! messages in order gives an [`Exchange`], the tariff's state. The contract and every reader use this same
 //! code for that.
 //!
+//! An [`Account`] is a customer without keys. Its issuer gives it a published plan in place of a tariff, and passes on
+//! what it says about its statements.
+//!
 //! # Example
 //!
 //! A customer cannot agree to a tariff that nobody has proposed:
@@ -23,17 +26,26 @@
 //! assert_eq!(refusal, Err("provider has proposed no tariff `shop`".to_owned()));
 //! ```
 
+mod account;
 mod calendar;
 mod exchange;
 mod exclusions;
 mod message;
+mod plan;
+mod registry;
 mod tariff;
 
+pub use account::{Account, AccountChange};
 pub use calendar::Calendar;
 pub use exchange::{Exchange, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
-pub use message::{Issued, Message, MessageOrigin, TariffAction};
-pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit, WHOLE_HOST};
+pub use message::{Issued, IssuedTax, Message, MessageOrigin, TariffAction};
+pub use plan::{PlanState, PlanVersion};
+pub use registry::{Holders, Inheritances, Registry};
+pub use tariff::{
+    Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit, WHOLE_HOST, is_name,
+    is_text,
+};
 
 /// The member roles that may send messages about tariffs and statements.
 pub const ROLES: [&str; 2] = ["admin", "finance"];
@@ -58,7 +70,17 @@ pub mod logs {
         ["tariffs/", actor].concat().into_bytes()
     }
 
-    /// Names the log of all messages about one tariff.
+    /// Names the log of all messages about an issuer's plans and accounts. No bill reads it.
+    pub fn accounts(issuer: &str) -> Vec<u8> {
+        ["accounts/", issuer].concat().into_bytes()
+    }
+
+    /// Names the log of a plan's versions.
+    pub fn plan(issuer: &str, name: &str) -> Vec<u8> {
+        ["plan/", issuer, "/", name].concat().into_bytes()
+    }
+
+    /// Names the log of all messages about one tariff or account.
     pub fn exchange(issuer: &str, tariff: &str) -> Vec<u8> {
         ["exchange/", issuer, "/", tariff].concat().into_bytes()
     }

@@ -1,5 +1,6 @@
 //! The messages that issuer and customer send about a tariff.
 
+use crate::account::AccountChange;
 use crate::exclusions::Exclusion;
 use crate::tariff::{Extra, Tariff};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -12,7 +13,7 @@ use std::collections::BTreeSet;
 pub struct Message {
     /// The actor who issues the tariff.
     pub issuer: String,
-    /// The tariff's name.
+    /// The tariff's name, the account's handle, or for [`TariffAction::Publish`] the plan's name.
     pub tariff: String,
     /// The action that the sender takes.
     pub deed: TariffAction,
@@ -43,7 +44,7 @@ pub enum TariffAction {
         version: u32,
     },
     /// The issuer or the customer ends the tariff at a future time. An existing end can only be moved
-    /// earlier.
+    /// earlier. An account can end at any time that is not billed.
     End {
         /// The first moment that is not billed, nanoseconds since the Unix epoch.
         until_nano: i64,
@@ -91,6 +92,14 @@ pub enum TariffAction {
         /// The line's number.
         line: u32,
     },
+    /// The issuer publishes a plan, or its next version.
+    Publish(#[serde(deserialize_with = "read_tariff")] Box<Tariff>),
+    /// The issuer opens an account, or changes its terms.
+    Change(#[serde(deserialize_with = "read_change")] Box<AccountChange>),
+    /// The issuer notes a credit or a one-time charge for an account's next statement.
+    Charge(Extra),
+    /// The contract notes that another account has had these owners before.
+    Inherit(BTreeSet<String>),
 }
 
 // Peers limit how much compilation work one function of a contract may cause. If this function were inlined,
@@ -98,6 +107,23 @@ pub enum TariffAction {
 #[inline(never)]
 fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
     Box::deserialize(deserializer)
+}
+
+#[inline(never)]
+fn read_change<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<AccountChange>, D::Error> {
+    Box::deserialize(deserializer)
+}
+
+/// A tax of an issued statement.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct IssuedTax {
+    /// The tax's name.
+    pub name: String,
+    /// Its rate in percent.
+    pub percent: String,
+    /// Its amount.
+    pub amount: String,
 }
 
 /// The summary of a statement that is recorded on the ledger. Readers recompute the statement's lines from
@@ -115,7 +141,8 @@ pub struct Issued {
     pub height: u64,
     /// Version of the billing rules by which the statement is computed.
     pub rules: u32,
-    /// The newest agreed version of the tariff at the time when the statement was computed.
+    /// The newest agreed version of the tariff at the time when the statement was computed. For an account, the number
+    /// of its changes.
     pub version: u32,
     /// Number of the statement's lines, including corrections, extras and taxes.
     pub lines: u32,
@@ -124,6 +151,9 @@ pub struct Issued {
     pub corrects: BTreeSet<u32>,
     /// The amount due, as a decimal number.
     pub total: String,
+    /// The taxes that the total includes, if the statement is an account's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub taxes: Vec<IssuedTax>,
     /// Amounts that are not computed from the ledger.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub extras: Vec<Extra>,

@@ -19,7 +19,8 @@ const MAX_DECIMALS: u8 = 6;
 /// The [`Rate::default_limit`] by which a container without a limit counts as its whole host.
 pub const WHOLE_HOST: &str = "host";
 
-/// One version of a tariff: the prices, and the containers to which they apply.
+/// One version of a tariff: the prices, and the containers to which they apply. A *plan* is a tariff for many accounts,
+/// without `customer`, `containers` and a buyer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tariff {
@@ -28,6 +29,7 @@ pub struct Tariff {
     /// The version, counted from 1. A version is immutable: the next one supersedes it.
     pub version: u32,
     /// The actor who pays.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub customer: String,
     /// The currency code: three capital letters, such as `EUR`.
     pub currency: String,
@@ -49,7 +51,11 @@ pub struct Tariff {
     pub late_days: u32,
     /// Selectors such as `service=shop` or `project=shop`. A container that matches any of them is billed to
     /// the customer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub containers: Vec<String>,
+    /// How many days must lie between the publication of a plan's next version and its first day. The default is 30.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice_days: Option<u16>,
     /// Whether uncertain usage is billed at its lowest or its highest quantity.
     #[serde(default)]
     pub bills: Bills,
@@ -80,12 +86,13 @@ pub struct Invoice {
     pub payment: Option<String>,
     /// The issuer.
     pub seller: Party,
-    /// The customer.
+    /// The customer. Empty in a plan.
+    #[serde(default, skip_serializing_if = "Party::is_empty")]
     pub buyer: Party,
 }
 
 /// A legal person on an invoice.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Party {
     /// Its legal name.
@@ -97,16 +104,25 @@ pub struct Party {
     pub tax_number: Option<String>,
 }
 
+impl Party {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    fn is_valid(&self) -> bool {
+        let mut texts = [&self.name]
+            .into_iter()
+            .chain(&self.address)
+            .chain(&self.tax_number);
+        self.address.len() <= MAX_FEW && texts.all(|text| is_text(text))
+    }
+}
+
 impl Invoice {
     fn is_valid(&self) -> bool {
-        let is_valid = |party: &Party| {
-            let mut texts = [&party.name]
-                .into_iter()
-                .chain(&party.address)
-                .chain(&party.tax_number);
-            party.address.len() <= MAX_FEW && texts.all(|text| is_text(text))
-        };
-        is_valid(&self.seller) && is_valid(&self.buyer) && self.payment.as_deref().is_none_or(is_text)
+        self.seller.is_valid()
+            && (self.buyer.is_empty() || self.buyer.is_valid())
+            && self.payment.as_deref().is_none_or(is_text)
     }
 }
 
@@ -285,9 +301,52 @@ impl Tariff {
     /// # Errors
     /// Returns a message that names the first invalid field.
     pub fn check(&self) -> Result<(), String> {
-        let say = |is_good: bool, what: &str| if is_good { Ok(()) } else { Err(what.to_owned()) };
-        say(is_name(&self.name), "`name` must have 1 to 64 of a-z, 0-9 and -")?;
+        say(
+            !self.customer.is_empty(),
+            "a tariff needs a `customer`. Without one it is a plan: run `e2l tariff publish`",
+        )?;
         say(is_name(&self.customer), "`customer` is not the name of an actor")?;
+        say(
+            has_some(&self.containers),
+            "`containers` must have 1 to 100 selectors",
+        )?;
+        say(self.notice_days.is_none(), "only a plan has `notice_days`")?;
+        say(
+            self.invoice
+                .as_ref()
+                .is_none_or(|invoice| !invoice.buyer.is_empty()),
+            "`invoice` needs a `buyer`",
+        )?;
+        self.check_prices()
+    }
+
+    /// Like [`check`](Self::check), for a plan.
+    ///
+    /// # Errors
+    /// Returns a message that names the first invalid field.
+    pub fn check_plan(&self) -> Result<(), String> {
+        let has_buyer = self
+            .invoice
+            .as_ref()
+            .is_some_and(|invoice| !invoice.buyer.is_empty());
+        say(
+            self.customer.is_empty() && self.containers.is_empty() && !has_buyer,
+            "a plan has no `customer`, `containers` or `buyer`: `e2l customer add` names those",
+        )?;
+        self.check_prices()?;
+        let mut lines = self.lines.iter();
+        match lines.find(|line| line.counts_limits() && line.default_limit.is_none()) {
+            None => Ok(()),
+            Some(line) => Err(format!(
+                "line `{}`: say what a container without a limit counts as, such as default_limit = 1, or \"host\" for \
+                 its whole host",
+                line.name
+            )),
+        }
+    }
+
+    fn check_prices(&self) -> Result<(), String> {
+        say(is_name(&self.name), "`name` must have 1 to 64 of a-z, 0-9 and -")?;
         check_recorded_by(&self.recorded_by)?;
         say(self.version > 0, "`version` begins with 1")?;
         say(
@@ -297,8 +356,8 @@ impl Tariff {
         self.beginning()?;
         say(self.decimals() <= MAX_DECIMALS, "`decimals` may be at most 6")?;
         say(
-            self.taxes.len().max(self.witnesses.len()) <= MAX_FEW,
-            "there may be at most 16 `taxes` and 16 `witnesses`",
+            self.witnesses.len() <= MAX_FEW,
+            "there may be at most 16 `witnesses`",
         )?;
         say(
             self.witnesses
@@ -306,22 +365,12 @@ impl Tariff {
                 .all(|witness| check_recorded_by(witness).is_ok()),
             "a witness must be ACTOR or ACTOR/COLLECTOR",
         )?;
-        say(
-            self.taxes
-                .iter()
-                .all(|tax| is_text(&tax.name) && is_decimal(&tax.percent)),
-            "a tax has a `name`, and a `percent` such as 19",
-        )?;
+        check_taxes(&self.taxes)?;
         say(
             self.invoice.as_ref().is_none_or(Invoice::is_valid),
             "a text in `invoice` is one line of 1 to 256 bytes, and an `address` has at most 16",
         )?;
-        let has_some = |count: usize| (1..=MAX_ITEMS).contains(&count);
-        say(
-            has_some(self.containers.len()),
-            "`containers` must have 1 to 100 selectors",
-        )?;
-        say(has_some(self.lines.len()), "there must be 1 to 100 `lines`")?;
+        say(has_some(&self.lines), "there must be 1 to 100 `lines`")?;
         for selector in self
             .containers
             .iter()
@@ -415,6 +464,30 @@ impl Extra {
     }
 }
 
+/// Fails with `what` unless a rule holds.
+pub(crate) fn say(holds: bool, what: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(what.to_owned()) }
+}
+
+fn has_some<T>(items: &[T]) -> bool {
+    (1..=MAX_ITEMS).contains(&items.len())
+}
+
+pub(crate) fn check_taxes(taxes: &[Tax]) -> Result<(), String> {
+    say(taxes.len() <= MAX_FEW, "there may be at most 16 `taxes`")?;
+    say(
+        taxes
+            .iter()
+            .all(|tax| is_text(&tax.name) && is_decimal(&tax.percent)),
+        "a tax has a `name`, and a `percent` such as 19",
+    )
+}
+
+/// Whether a text is a digest: 64 lower-case hexadecimal digits.
+pub(crate) fn is_digest(text: &str) -> bool {
+    text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+}
+
 /// Checks that a text names an actor, or one of its collectors.
 pub(crate) fn check_recorded_by(text: &str) -> Result<(), String> {
     match text.splitn(2, '/').all(is_name) {
@@ -423,18 +496,19 @@ pub(crate) fn check_recorded_by(text: &str) -> Result<(), String> {
     }
 }
 
-fn is_name(text: &str) -> bool {
+/// Whether a text can name an actor, a tariff, a plan or an account.
+pub fn is_name(text: &str) -> bool {
     let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
     (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
 /// Whether a text has 1 to 256 bytes and no control characters.
-pub(crate) fn is_text(text: &str) -> bool {
+pub fn is_text(text: &str) -> bool {
     (1..=MAX_TEXT).contains(&text.len()) && !text.contains(char::is_control)
 }
 
 /// Whether a text is an unsigned decimal number, such as `12` or `0.05`.
-fn is_decimal(text: &str) -> bool {
+pub(crate) fn is_decimal(text: &str) -> bool {
     let is_part =
         |part: &str| (1..=MAX_DIGITS).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
     match text.split_once('.') {

@@ -32,6 +32,7 @@ files! {
     "container.js": "text/javascript",
     "chart.js": "text/javascript",
     "cost.js": "text/javascript",
+    "customers.js": "text/javascript",
     "draw.js": "text/javascript",
     "key.js": "text/javascript",
     "ledger.js": "text/javascript",

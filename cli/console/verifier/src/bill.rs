@@ -35,7 +35,8 @@ fn facts(html: &str, genesis: &str) -> Result<Value, (&'static str, String)> {
     let statement = &file.statement;
     Ok(json!({
         "verdict": verified.verdict, "name": statement.name(), "total": format!("{} {}", statement.total, statement.currency),
-        "issuer": statement.issuer, "customer": statement.customer, "period": statement.period_in_words(),
+        "issuer": statement.issuer, "customer": statement.customer, "is_account": statement.account.is_some(),
+        "period": statement.period_in_words(),
         "signed_by": verified.block.endorsed_by, "network": statement.network,
     }))
 }

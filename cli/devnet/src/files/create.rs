@@ -174,6 +174,7 @@ pub fn write_profile(
         key: format!("{role}.key").into(),
         peers: vec![actor.to_owned()],
         checkpoint: None,
+        customers: None,
         output: None,
         timeout: None,
         joined: joined.map(|peer| JoinedPeer {

@@ -23,6 +23,9 @@ pub struct Profile {
     /// The checkpoint file, unless `--checkpoint` or `E2L_CHECKPOINT` names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<PathBuf>,
+    /// The file with the customers' personal details, unless `E2L_CUSTOMERS` names one. The default is beside the profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub customers: Option<PathBuf>,
     /// The output format, unless `-o` or `E2L_OUTPUT` sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<Format>,
@@ -57,6 +60,9 @@ impl From<JoinedPeer> for PeerAddress {
 }
 
 impl Profile {
+    /// The default name of the customers' file.
+    pub const CUSTOMERS: &str = "customers.db";
+
     /// Reads a profile, and resolves its relative paths.
     ///
     /// # Errors
@@ -71,7 +77,7 @@ impl Profile {
                     path.display(),
                     error.to_string().trim_end()
                 ),
-                "correct the file; its fields are genesis, certificate, key, peers, checkpoint, output, timeout, joined",
+                "correct the file; its fields are genesis, certificate, key, peers, checkpoint, customers, output, timeout, joined",
             )
         })?;
         let base = path.parent().unwrap_or(Path::new("."));
@@ -79,6 +85,8 @@ impl Profile {
             *field = base.join(&field);
         }
         profile.checkpoint = profile.checkpoint.map(|file| base.join(file));
+        profile.customers =
+            Some(base.join(profile.customers.as_deref().unwrap_or(Path::new(Self::CUSTOMERS))));
         Ok(profile)
     }
 }

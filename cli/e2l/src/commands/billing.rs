@@ -1,4 +1,6 @@
-//! Shared by `e2l tariff` and `e2l statement`: finds tariffs, and sends messages to the billing contract.
+//! Shared by `e2l tariff`, `customer` and `statement`: finds tariffs, and sends messages to the billing contract.
+
+pub mod accounts;
 
 use crate::commands::events::moment;
 use crate::error::{CliError, CliResult};
@@ -70,11 +72,26 @@ pub fn live_reader(session: &Session) -> CliResult<LiveReader<'_>> {
     Ok(LiveReader(session.verifier()?, cache, session))
 }
 
-/// Reads the agreed tariffs of an issuer, without the tariff `except`.
+/// Reads the agreed tariffs of an issuer, without the tariff `except`, and then its accounts.
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven.
 pub async fn agreed_tariffs(
+    session: &Session,
+    issuer: &str,
+    except: Option<&TariffName>,
+) -> CliResult<Vec<Record>> {
+    let mut records = tariffs_with_actors(session, issuer, except).await?;
+    let accounts = accounts::read(session, issuer).await?.records.into_values();
+    records.extend(accounts.filter(|record| Some(&record.name) != except));
+    Ok(records)
+}
+
+/// Like [`agreed_tariffs`], without the accounts.
+///
+/// # Errors
+/// No peer answers, or an answer is not proven.
+pub async fn tariffs_with_actors(
     session: &Session,
     issuer: &str,
     except: Option<&TariffName>,
@@ -120,6 +137,14 @@ fn checked_moment(text: &str) -> Result<String, String> {
 }
 
 impl EndArgs {
+    /// Returns these options, or the last month if none is given.
+    pub fn or_last_month(&self) -> Self {
+        Self {
+            month: self.month.or(self.until.is_none().then_some(Month::Ago(1))),
+            until: self.until.clone(),
+        }
+    }
+
     /// Resolves the options to the end of a statement, in the time zone of the version that applies then.
     ///
     /// # Errors
@@ -195,7 +220,7 @@ pub async fn only(session: &Session, customer: Option<&str>) -> CliResult<Tariff
     sole(&found.await?, "there are several tariffs", || {
         CliError::refused(
             format!("there is no tariff that {actor} issues or pays"),
-            "propose one with `e2l tariff propose FILE.toml`",
+            "propose one with `e2l tariff propose FILE.toml`. For an account, add --customer HANDLE or --all",
         )
     })
 }
@@ -286,10 +311,7 @@ pub async fn tariff_names(session: &Session, scope: ScopeArgs) -> CliResult<Vec<
 
 /// Lists the tariffs ever proposed by or to these actors.
 async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Vec<TariffName>> {
-    has_contract(session).await?;
-    // A contract that was just approved has no state until the next block.
-    let height = session.client().final_height().await?;
-    if session.anchor().config_at(height).chaincode(CHAINCODE).is_none() {
+    if !has_state(session).await? {
         return Ok(Vec::new());
     }
     let (mut names, mut seen) = (Vec::new(), BTreeSet::new());
@@ -304,6 +326,13 @@ async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Ve
         }
     }
     Ok(names)
+}
+
+/// Returns whether the billing contract has a state. One that was just approved has none until the next block.
+async fn has_state(session: &Session) -> CliResult<bool> {
+    has_contract(session).await?;
+    let height = session.client().final_height().await?;
+    Ok(session.anchor().config_at(height).chaincode(CHAINCODE).is_some())
 }
 
 async fn has_contract(session: &Session) -> CliResult<()> {
@@ -331,18 +360,7 @@ pub async fn send_message(
         tariff: name.name.clone(),
         deed,
     };
-    let argument = serde_json::to_vec(&message).map_err(|error| {
-        CliError::usage(
-            format!("cannot be written as JSON: {error}"),
-            "report this as a defect",
-        )
-    })?;
-    let call = Call {
-        chaincode: CHAINCODE.to_owned(),
-        function: "say".to_owned(),
-        argument,
-    };
-    let proven = request(session, call).await?;
+    let proven = request(session, call_of(&message)?).await?;
     let code = proven.result.code;
     if code == ValidationCode::Valid {
         return Ok(proven);
@@ -356,6 +374,20 @@ pub async fn send_message(
         format!("the ledger has refused it: {}", quoted(why)),
         next,
     ))
+}
+
+fn call_of(message: &Message) -> CliResult<Call> {
+    let argument = serde_json::to_vec(message).map_err(|error| {
+        CliError::usage(
+            format!("cannot be written as JSON: {error}"),
+            "report this as a defect",
+        )
+    })?;
+    Ok(Call {
+        chaincode: CHAINCODE.to_owned(),
+        function: "say".to_owned(),
+        argument,
+    })
 }
 
 /// Returns advice for the user after the billing contract has rejected a message with the reason `why`.
@@ -374,7 +406,7 @@ fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
                 "wait for the issuer's answer, or run `e2l statement withdraw {issuer}/{tariff}/{statement} --line N`"
             )
         }
-        TariffAction::Propose(_) => {
+        TariffAction::Propose(_) | TariffAction::Publish(_) => {
             format!("correct the file; `e2l tariff show {issuer}/{tariff}` shows the versions so far")
         }
         TariffAction::Issue(_) => "run the command again".to_owned(),

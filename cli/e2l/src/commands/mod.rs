@@ -4,7 +4,7 @@
 //! That function reads through a `Session`, lets the libraries verify and compute, and prints. Data goes to
 //! standard output; notes and errors go to standard error.
 //!
-//! Imports between commands point one way: `statement` uses `tariff`, and both use `billing` and `usage`;
+//! Imports between commands point one way: `statement` and `customer` use `tariff`, and all use `billing` and `usage`;
 //! `chaincode`, `network` and `peer` use `proposal`.
 
 pub mod argument;
@@ -12,6 +12,7 @@ pub mod bench;
 pub mod billing;
 pub mod chaincode;
 pub mod console;
+pub mod customer;
 pub mod demo;
 pub mod doctor;
 pub mod events;

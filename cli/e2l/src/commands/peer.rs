@@ -72,7 +72,7 @@ pub enum PeerCommand {
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Copy your peer's ledger while the peer runs
+    /// Copy your peer's ledger while the peer runs, and your customers' details
     ///
     /// See docs/how-to/back-up.md.
     Backup {

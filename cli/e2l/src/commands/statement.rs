@@ -7,6 +7,8 @@ mod bill_file;
 mod file;
 mod issue;
 mod list;
+mod month_end;
+mod personal;
 mod readiness;
 mod reconcile;
 mod show;
@@ -31,9 +33,9 @@ use std::str::FromStr;
 /// Subcommands of `e2l statement`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum StatementCommand {
-    /// Compute the next statement of a tariff, without issuing it
+    /// Compute the next statement, without issuing it; with --all, review the month-end
     Draft(DraftArgs),
-    /// Compute the next statement and put its digest on the ledger, as the issuer
+    /// Compute the next statement and put its digest on the ledger; with --all, every one
     Issue(DraftArgs),
     /// Recompute a statement from the ledger, and show it with its disputes and its verdict
     ///
@@ -48,6 +50,8 @@ pub enum StatementCommand {
         statement: StatementName,
     },
     /// Accept a valid statement, as the customer; this withdraws answered disputes
+    ///
+    /// An account has no keys, so its issuer passes on what the customer accepts, disputes and withdraws.
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
@@ -154,7 +158,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             let deed = TariffAction::Dispute {
                 statement: line.statement.number,
                 line: line.line,
-                reason: reason.clone(),
+                reason: personal::concealed(session, &line.statement.tariff, reason).await?,
             };
             (&line.statement, deed)
         }
@@ -162,7 +166,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             let deed = TariffAction::Answer {
                 statement: line.statement.number,
                 line: line.line,
-                text: text.clone(),
+                text: personal::concealed(session, &line.statement.tariff, text).await?,
             };
             (&line.statement, deed)
         }
@@ -274,7 +278,7 @@ pub async fn bill_html(session: &Session, name: &StatementName) -> CliResult<Str
     let source = FileReader::new(session)?;
     let checked = source.reader().check(&name.tariff, name.number).await?;
     verdict::refuse_false(&checked.verdict, &name.to_string())?;
-    Ok(checked.to_html(&source.reader().file(&checked).await?))
+    Ok(checked.to_html(&source.file(&checked).await?))
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
@@ -303,6 +307,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
         .check_other_tariffs(&mut checked)
         .await?;
     verdict::allow(&mut checked.verdict, session.allowed());
+    personal::reveal(session, &mut checked.record)?;
     // The verdict comes first, because a closed pipe ends the command with exit code 0.
     let printed = show::statement(session, &checked);
     if args.out.is_none() {

@@ -3,6 +3,7 @@
 mod coverage;
 mod exclusions;
 mod file;
+mod plans;
 mod warnings;
 
 pub(super) use warnings::{check_statement, some_of};
@@ -15,14 +16,14 @@ use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, quoted, sanitise, whole_stamp};
 use crate::session::Session;
 use crate::values::time_zone::{last_day_by_other_rules, rule_of};
-use e2l_billing::contract::{Bills, TariffAction};
-use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
+use e2l_billing::contract::{Bills, Tariff, TariffAction};
+use e2l_billing::{BillingError, Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::actor_of;
 use exclusions::ExclusionArgs;
 use serde_json::{Value, json};
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Subcommands of `e2l tariff`.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -30,6 +31,15 @@ pub enum TariffCommand {
     /// Propose a tariff, or its next version, to the customer that it names
     Propose {
         /// The tariff's file; see docs/reference/tariff.md
+        #[arg(value_name = "FILE.toml")]
+        file: PathBuf,
+    },
+    /// Publish a plan for your customers' accounts, or its next version
+    ///
+    /// A plan is a tariff file without `customer` and `containers`. Once it has accounts, a new version must give them
+    /// notice. See docs/how-to/customers.md.
+    Publish {
+        /// The plan's file; see docs/reference/tariff.md
         #[arg(value_name = "FILE.toml")]
         file: PathBuf,
     },
@@ -71,9 +81,9 @@ pub enum TariffCommand {
     },
     /// Undo your `exclude`, so that those events count again
     Include(ExclusionArgs),
-    /// List the tariffs that you issue or pay
+    /// List your plans, and the tariffs that you issue or pay
     List(ScopeArgs),
-    /// Show a tariff's versions and agreements, verified against the genesis
+    /// Show the versions of a tariff or plan, verified against the genesis
     Show(TariffArgs),
     /// Show which of your recorded usage no statement bills and why, and which is billed twice
     Coverage(PeriodArgs),
@@ -109,6 +119,7 @@ impl TariffCommand {
 pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
+        TariffCommand::Publish { file } => plans::publish(session, file).await,
         TariffCommand::Agree(args) => agree(session, args).await,
         TariffCommand::Decline { tariff } => {
             close(session, tariff, "declined", |version| TariffAction::Decline {
@@ -135,7 +146,12 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     }
 }
 
-async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
+/// Reads the file of a tariff or a plan, which `check` validates.
+async fn read_file(
+    session: &Session,
+    file: &Path,
+    check: fn(Tariff) -> Result<Terms, String>,
+) -> CliResult<(TariffName, Terms)> {
     let text = std::fs::read_to_string(file).map_err(|error| CliError::file("read", file, &error))?;
     let wrong = |error: String| {
         CliError::usage(
@@ -163,11 +179,12 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         }
         tariff.time_zone_rule = Some(rule.to_owned());
     }
-    let terms = Terms::of(tariff).map_err(wrong)?;
+    let terms = check(tariff).map_err(wrong)?;
     let config = session.current_config().await?;
     for actor in [&terms.tariff.customer, &terms.tariff.recorded_by]
         .into_iter()
         .chain(&terms.tariff.witnesses)
+        .filter(|actor| !actor.is_empty())
     {
         let actor = actor_of(actor);
         if config.actor(actor).is_none() {
@@ -179,6 +196,11 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         name: terms.tariff.name.clone(),
     };
     live_reader(session)?.of(&name).can_bill(&terms)?;
+    Ok((name, terms))
+}
+
+async fn propose(session: &Session, file: &Path) -> CliResult<()> {
+    let (name, terms) = read_file(session, file, Terms::of).await?;
     warnings::check_version(session, &name, &terms).await?;
     warnings::warn_of_short_ids(session, &terms);
     warnings::ask_for_default_limits(session, &terms);
@@ -335,7 +357,8 @@ fn prices(terms: &Terms) -> String {
             .as_ref()
             .map(|text| format!(" ({text})"))
             .unwrap_or_default();
-        let (seller, buyer) = (&invoice.seller.name, &invoice.buyer.name);
+        let buyer = Some(&*invoice.buyer.name).filter(|name| !name.is_empty());
+        let (seller, buyer) = (&invoice.seller.name, buyer.unwrap_or("each customer"));
         sanitise(&format!(
             "{buyer} pays {seller} within {} days{payment}",
             invoice.due_days
@@ -376,6 +399,7 @@ async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
     ]);
     let mut items: Vec<Value> = Vec::new();
     let mut notes = Vec::new();
+    plans::list(session, &mut table, &mut items).await?;
     for name in tariff_names(session, scope).await? {
         let exchange = exchange_of(session, &name).await?;
         if exchange.exclusions.of_issuer != exchange.exclusions.of_customer {
@@ -429,7 +453,7 @@ async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
     notes.iter().for_each(|note| session.note(note));
     if items.is_empty() {
         session.note(
-            "there is no tariff yet: `e2l tariff propose FILE.toml`; `--all` shows those between others",
+            "there is no tariff yet: `e2l tariff publish` or `propose`; `--all` shows those between others",
         );
     }
     Ok(())
@@ -450,7 +474,11 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
             },
         )?,
     };
-    let record = live_reader(session)?.of(&name).record().await?;
+    let record = match live_reader(session)?.of(&name).record().await {
+        Ok(record) if !record.is_account() => record,
+        Err(BillingError::Source(error)) => return Err(error.into()),
+        other => return plans::show(session, &name, other.err()).await,
+    };
     let mut out = std::io::stdout().lock();
     if session.format() != Format::Table {
         let versions = record.said.iter().filter_map(|said| match &said.deed {
@@ -472,12 +500,7 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
                     "# version {}, proposed by {} at {when} UTC",
                     tariff.version, said.by
                 )?;
-                let text = toml::to_string(tariff).unwrap_or_default();
-                writeln!(
-                    out,
-                    "{}",
-                    text.lines().map(sanitise).collect::<Vec<_>>().join("\n")
-                )?;
+                writeln!(out, "{}", file::text_of(tariff))?;
             }
             deed if statement_of(deed).is_none() => {
                 writeln!(out, "# {when} UTC: {} {}", said.by, deed_in_words(deed))?;

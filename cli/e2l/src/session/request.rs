@@ -1,18 +1,24 @@
-//! Signs an administrator's request, submits it, and verifies its receipt.
+//! Signs an administrator's requests, and submits them.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_client::VerifyError;
+use bytes::Bytes;
+use e2l_client::{Outcome, VerifyError};
 use e2l_ledger::limits::request_expiry;
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, Canonical, Digest, Envelope, SignedRequest};
 use e2l_transport::ClientError;
+use e2l_transport::wire::Final;
 use e2l_transport::wire::refusal::Reason;
 use std::time::Duration;
 
 /// The number of attempts to fetch a receipt, and the pause between them.
 const RECEIPT_TRIES: usize = 25;
 const RECEIPT_PAUSE: Duration = Duration::from_millis(200);
+
+/// The most requests that wait for one block, and the longest wait for the next of their answers.
+const AT_ONCE: usize = 500;
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Signs a call as the caller, submits it, and waits for its verified receipt. The transaction may have any
 /// validation code.
@@ -58,6 +64,73 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
         )),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Signs independent calls, and waits until all are final. Returns what a peer says of each, or `None` where an earlier
+/// attempt has put it on the ledger. That is not proven, so read the ledger afterwards.
+///
+/// # Errors
+/// A peer refuses a request, or no peer answers. Some calls may be on the ledger then.
+pub async fn request_all(session: &Session, calls: Vec<Call>) -> CliResult<Vec<Option<Final>>> {
+    let epoch = session.current_config().await?.epoch;
+    let expires_at = request_expiry(session.status().await?.applied_height);
+    let sign = |call| {
+        SignedRequest::sign(
+            session.network(),
+            epoch,
+            rand::random(),
+            expires_at,
+            call,
+            session.signer(),
+        )
+    };
+    let envelopes = Vec::from_iter(
+        calls
+            .into_iter()
+            .map(|call| Bytes::from(Envelope::Request(sign(call)).encode())),
+    );
+    let mut outcomes = vec![None; envelopes.len()];
+    for (envelopes, outcomes) in envelopes.chunks(AT_ONCE).zip(outcomes.chunks_mut(AT_ONCE)) {
+        if let Err(error) = stream(session, envelopes, outcomes).await {
+            tracing::info!(%error, "the remaining requests are sent one by one");
+        }
+        for (envelope, outcome) in envelopes
+            .iter()
+            .zip(outcomes)
+            .filter(|(_, known)| known.is_none())
+        {
+            match session.client().submit(envelope.clone()).await {
+                Ok(done) => *outcome = Some(done),
+                Err(ClientError::Refused {
+                    reason: Reason::Duplicate,
+                    ..
+                }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+    Ok(outcomes)
+}
+
+/// Sends envelopes to one peer at once, and notes those that become final.
+async fn stream(
+    session: &Session,
+    envelopes: &[Bytes],
+    outcomes: &mut [Option<Final>],
+) -> Result<(), ClientError> {
+    let (sender, mut receiver) = session.client().submit_stream(envelopes.len()).await?.split();
+    for (tag, envelope) in (0..).zip(envelopes) {
+        sender.send(tag, envelope.clone()).await?;
+    }
+    drop(sender);
+    while let Ok(answer) = tokio::time::timeout(ANSWER_TIMEOUT, receiver.recv()).await
+        && let Some((tag, outcome)) = answer?
+    {
+        if let (Some(place), Outcome::Final(done)) = (outcomes.get_mut(tag as usize), outcome) {
+            *place = Some(done);
+        }
+    }
+    Ok(())
 }
 
 /// Fetches the verified receipt of a transaction that a peer has reported as final. Retries, because the peer

@@ -24,6 +24,10 @@ pub enum Override {
     Unexcluded,
     /// Issue a statement without the time of runs that a collector has not confirmed up to its end
     Outage,
+    /// Issue an account's statement although its bill shows other customers' containers
+    Disclosure,
+    /// Found a network without other actors. Then only you vouch for its bills
+    SoleFounder,
     /// Make the quorum depend on peers that do not answer. If they are gone for good, the ledger stops for ever
     AbsentPeers,
     /// Move a peer without trying the address. A wrong one stops a ledger that needs this peer

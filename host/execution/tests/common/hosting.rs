@@ -8,7 +8,7 @@ use bytes::Bytes;
 use e2l_billing::contract::{Calendar, Message, Tariff, TariffAction};
 use e2l_billing::{Draft, Record, Statement, StatementFile, TariffName, Until};
 use e2l_event::attributes::RESTATED;
-use e2l_event::labels::{COMPOSE_PROJECT, RELABEL_ACTION};
+use e2l_event::labels::{COMPOSE_PROJECT, OWNER, RELABEL_ACTION};
 use e2l_event::{Event, EventKind, Facts, Observation, Resources};
 use e2l_ledger::governance::{GovernanceProposal, ProposalRecord, ProposedChange, Proposing, function};
 use e2l_ledger::proof::{
@@ -49,12 +49,29 @@ pub fn price_list() -> Tariff {
     }
 }
 
+/// A tariff's prices as a plan.
+pub fn as_plan(name: &str, mut tariff: Tariff) -> Tariff {
+    tariff
+        .invoice
+        .iter_mut()
+        .for_each(|invoice| invoice.buyer = Default::default());
+    Tariff {
+        name: name.to_owned(),
+        customer: String::new(),
+        containers: Vec::new(),
+        ..tariff
+    }
+}
+
+/// The start of a day in Berlin.
+pub fn midnight(day: &str) -> i64 {
+    Calendar::of(Some(BERLIN)).unwrap().day(day).unwrap()
+}
+
 /// The start of a month in Berlin. Month 0 is February 2027.
 pub fn month(number: usize) -> i64 {
     let calendar = Calendar::of(Some(BERLIN)).unwrap();
-    (0..number).fold(calendar.day("2027-02-01").unwrap(), |start, _| {
-        calendar.month(start).end
-    })
+    (0..number).fold(midnight("2027-02-01"), |start, _| calendar.month(start).end)
 }
 
 /// An event of a container of the project `shop`, which may use 1 GiB. `started` is the start of its run.
@@ -120,6 +137,8 @@ pub enum Host {
 pub struct Hosting {
     members: Members,
     peer: Mutex<Peer>,
+    /// The tariff, plan or account that the methods are about.
+    subject: TariffName,
     /// The time of the next block.
     pub now: i64,
     /// How many messages the actors have sent.
@@ -142,7 +161,23 @@ impl Hosting {
 
     /// The same with an events contract, and collectors of its release.
     pub fn founded(tariff: Tariff, events_code: &[u8]) -> Self {
+        let mut hosting = Self::new(Members::new(Limits::default()), events_code);
+        hosting.agree_on(tariff);
+        hosting.report(Host::First, "engine", &ENGINE);
+        hosting
+    }
+
+    /// The provider has published these versions of plans, and the owners' label is recorded.
+    pub fn with_plans(plans: impl IntoIterator<Item = Tariff>) -> Self {
         let mut members = Members::new(Limits::default());
+        members.genesis.config.labels = std::collections::BTreeSet::from([OWNER.to_owned()]).into();
+        let mut hosting = Self::new(members, &contracts()[0].2);
+        plans.into_iter().for_each(|plan| hosting.publish(plan).unwrap());
+        hosting.report(Host::First, "engine", &ENGINE);
+        hosting
+    }
+
+    fn new(mut members: Members, events_code: &[u8]) -> Self {
         let [billing, events] = [BILLING, events_code].map(|code| Domain::Chaincode.hash(code));
         let definition = |(name, digest): (&str, Digest)| ChaincodeDefinition {
             name: name.into(),
@@ -157,8 +192,9 @@ impl Hosting {
         peer.executor = executor(Shelf(
             [(billing, BILLING.to_vec()), (events, events_code.to_vec())].into(),
         ));
-        let mut hosting = Self {
+        Self {
             members,
+            subject: tariff_name(),
             peer: Mutex::new(peer),
             now: CREATED,
             said: 0,
@@ -166,10 +202,27 @@ impl Hosting {
             running: BTreeMap::new(),
             restates: events_code != RELEASED_CONTRACT,
             changes: Vec::new(),
-        };
-        hosting.agree_on(tariff);
-        hosting.report(Host::First, "engine", &ENGINE);
-        hosting
+        }
+    }
+
+    /// Turns to another tariff, plan or account.
+    pub fn about(&mut self, name: &str) -> &mut Self {
+        name.clone_into(&mut self.subject.name);
+        self
+    }
+
+    pub fn publish(&mut self, plan: Tariff) -> Result<(), String> {
+        self.about(&plan.name)
+            .say("provider", TariffAction::Publish(Box::new(plan)))
+    }
+
+    /// Opens or changes the account from a day in Berlin on. `terms` has the other fields of the change.
+    pub fn change(&mut self, day: &str, mut terms: serde_json::Value) -> Result<(), String> {
+        terms["from_nano"] = midnight(day).into();
+        self.say(
+            "provider",
+            TariffAction::Change(serde_json::from_value(terms).unwrap()),
+        )
     }
 
     /// The provider proposes a version, and the customer agrees to it.
@@ -199,7 +252,7 @@ impl Hosting {
     pub fn say(&mut self, actor: &str, deed: TariffAction) -> Result<(), String> {
         let message = Message {
             issuer: "provider".to_owned(),
-            tariff: "hosting".to_owned(),
+            tariff: self.subject.name.clone(),
             deed,
         };
         let number = usize::from(actor != "provider") * 2;
@@ -211,7 +264,7 @@ impl Hosting {
 
     /// The administrator of the provider (0), the developer (1) or the user (2) sends a request.
     fn request(&mut self, actor: usize, call: Call) -> Result<(), String> {
-        self.said += 1;
+        self.said = self.said.wrapping_add(1);
         let [developer, user] = &self.members.others;
         let admin = [&self.members.admin, developer, user][actor];
         self.block(Orderer::new(&self.members).request_by(admin, self.said, self.height() + 10, call))
@@ -370,7 +423,7 @@ impl Hosting {
     }
 
     pub fn record(&self) -> Record {
-        block_on(reader(&self.verifier(self)).fetcher(&tariff_name()).record()).unwrap()
+        block_on(reader(&self.verifier(self)).fetcher(&self.subject).record()).unwrap()
     }
 
     /// The next statement up to a moment, as of a height.
@@ -398,7 +451,7 @@ impl Hosting {
     /// The file of the next statement up to a moment.
     pub fn file(&self, until: i64) -> StatementFile {
         let verifier = self.verifier(RecordingSource::new(self));
-        let record = block_on(reader(&verifier).fetcher(&tariff_name()).record()).unwrap();
+        let record = block_on(reader(&verifier).fetcher(&self.subject).record()).unwrap();
         let draft = Draft::new(&record, Until::Moment(until), Vec::new());
         let checked = block_on(reader(&verifier).draft(record, &draft)).unwrap();
         block_on(reader(&verifier).file(&checked)).unwrap()
@@ -407,7 +460,7 @@ impl Hosting {
     /// The bill of an issued statement: its file, and its page.
     pub fn bill(&self, number: u32) -> (StatementFile, String) {
         let verifier = self.verifier(RecordingSource::new(self));
-        let checked = block_on(reader(&verifier).check(&tariff_name(), number)).unwrap();
+        let checked = block_on(reader(&verifier).check(&self.subject, number)).unwrap();
         let file = block_on(reader(&verifier).file(&checked)).unwrap();
         let page = checked.to_html(&file);
         (file, page)
@@ -426,7 +479,7 @@ impl Hosting {
 
     /// An issued statement with its verdict, as of the newest block.
     pub fn check(&self, number: u32) -> CheckedStatement {
-        block_on(reader(&self.verifier(self)).check(&tariff_name(), number)).unwrap()
+        block_on(reader(&self.verifier(self)).check(&self.subject, number)).unwrap()
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::common::hosting::{HOUR, Host, Hosting, of_project, of_run};
 use e2l_event::attributes::{ALIVE, PAUSED, STEPPED};
-use e2l_event::labels::COMPOSE_SERVICE;
+use e2l_event::labels::{COMPOSE_SERVICE, OWNER};
 use e2l_event::{Event, EventKind, Facts, Observation, Resources};
 use e2l_usage::DAY;
 use fastrand::Rng;
@@ -25,6 +25,7 @@ impl State {
 
 struct Container {
     number: usize,
+    has_owner_label: bool,
     truth: State,
     /// `None` if the collector does not know it.
     recorded: Option<State>,
@@ -38,6 +39,8 @@ pub struct RandomHost {
     outage: Option<(i64, i64)>,
     cpus: u64,
     engine_reported: i64,
+    /// Whether some containers have the owners' label.
+    pub labels_owners: bool,
 }
 
 fn with(mut event: Event, attributes: &[(&str, i64)]) -> Event {
@@ -65,6 +68,8 @@ impl Container {
                 ["docker.io/library/alpine:3", "postgres"][self.number / 2 % 2],
             ),
         ];
+        let owner = self.has_owner_label.then_some((OWNER, "acme"));
+        let labels = labels.into_iter().chain(owner);
         event
             .attributes
             .extend(labels.map(|(key, value)| (key.to_owned(), value.to_owned())));
@@ -150,6 +155,7 @@ impl RandomHost {
             outage: None,
             cpus: 3,
             engine_reported: 0,
+            labels_owners: false,
         }
     }
 
@@ -189,6 +195,7 @@ impl RandomHost {
         if self.containers.iter().filter(|one| !one.truth.is_removed).count() < 7 {
             self.containers.push(Container {
                 number: self.containers.len(),
+                has_owner_label: self.labels_owners && self.containers.len() % 5 == 4,
                 truth: State {
                     resources,
                     ..State::default()

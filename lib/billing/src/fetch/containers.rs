@@ -10,8 +10,12 @@ use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::Record;
 use crate::tariff::terms::Terms;
 use billing_terms::{Exclusion, Unit};
+use e2l_ledger::event::labels::OWNER;
 use e2l_reader::{Source, actor_of};
-use e2l_usage::{EVENTS_CONTRACT, Excluded, Filter, Gathered, Gatherer, Interval, Key, Question, Route};
+use e2l_usage::{
+    EVENTS_CONTRACT, Excluded, Filter, ForeignTimes, Gathered, Gatherer, Interval, Key, Question, Route,
+    label_days,
+};
 use std::collections::BTreeSet;
 
 /// The part of the ledger that a computation reads: up to a height, and without excluded events. Times are
@@ -29,6 +33,8 @@ pub(super) struct LedgerView {
     pub listed_nano: i64,
     /// Where the containers of projects are looked for; `None` for where the rules look.
     pub route: Option<Route>,
+    /// For an account, when its owners are other customers'.
+    pub foreign: Option<ForeignTimes>,
 }
 
 impl LedgerView {
@@ -42,6 +48,7 @@ impl LedgerView {
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
             route: None,
+            foreign: record.is_account().then(|| record.foreign_times_at(height)),
         }
     }
 }
@@ -106,6 +113,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
             closed_nano: i64::MAX,
             listed_nano: i64::MAX,
             route: Some(Route::Indexes),
+            foreign: None,
         };
         self.read(vec![terms.clone()], &view).await
     }
@@ -138,6 +146,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
             .up_to(view.height)
             .closed_at(view.closed_nano)
             .listed_by(view.listed_nano)
+            .sharing(view.foreign.clone().unwrap_or_default())
             .excluding(view.excluded.iter().map(excluded_events).collect())
     }
 
@@ -150,7 +159,11 @@ impl<'a, S: Source> Fetcher<'a, S> {
         let each = versions
             .iter()
             .map(|terms| terms.reaches_back_to(view.since_nano));
-        let (mut selectors, since) = (Vec::new(), each.fold(view.since_nano, i64::min));
+        let opened = versions.first().filter(|first| first.subscription.is_some());
+        let since = each
+            .fold(view.since_nano, i64::min)
+            .max(opened.map_or(i64::MIN, |first| first.from));
+        let mut selectors = Vec::new();
         for (at, terms) in versions.iter().enumerate() {
             self.check_recorder(terms)?;
             if view.rules != Rules::V1 && versions.get(at + 1).is_some_and(|next| next.from <= since) {
@@ -187,7 +200,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
                 let gathered = self.gather(selectors, scope.time.from, view, false).await?;
                 let collectors = self
                     .gatherer(view)
-                    .watches_of(witness, private_since(&gathered))
+                    .watches_of(witness, private_since(&gathered, scope.time.from))
                     .await;
                 witnesses.push(Witness {
                     version: scope.terms.tariff.version,
@@ -220,8 +233,12 @@ impl<'a, S: Source> Fetcher<'a, S> {
         view: &LedgerView,
         counts_containers: bool,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
-        let has_owners =
-            view.rules != Rules::V1 && selectors.iter().all(|(_, filter)| filter.owner().is_some());
+        // A container with the owners' label is not in its project's log, but a tariff between actors bills it.
+        let is_by_owner =
+            view.foreign.is_some() || label_days(self.verifier.anchor(), OWNER, view.height).is_empty();
+        let has_owners = view.rules != Rules::V1
+            && is_by_owner
+            && selectors.iter().all(|(_, filter)| filter.owner().is_some());
         let route = match has_owners {
             true => view.route.unwrap_or(Route::Owners { counts_containers }),
             false => Route::Indexes,

@@ -1,14 +1,16 @@
 //! Fetches and verifies what pricing needs. No other module of this crate sends requests.
 //!
-//! This file reads a tariff's messages. `containers` reads the events of its containers, `statement` collects
+//! This file reads a tariff's messages, and `accounts` those about plans. `containers` reads the events of its containers, `statement` collects
 //! the evidence of one statement, `swarm_tasks` reads the tasks that Swarm managers have listed, and `unbilled`
 //! what statements leave out.
 
+mod accounts;
 mod containers;
 mod statement;
 mod swarm_tasks;
 mod unbilled;
 
+pub use accounts::fetch_accounts;
 pub use statement::{Draft, Until};
 
 use crate::CHAINCODE;
@@ -49,13 +51,14 @@ impl<'a, S: Source> Fetcher<'a, S> {
         let read = self.verifier.cached_log(CHAINCODE, &log, self.cache);
         let read = read.await.map_err(BillingError::Source)?;
         let height = read.block.header.height;
-        let record =
+        let mut record =
             Record::of(self.name.clone(), &read.entries, height).map_err(BillingError::Unsupported)?;
+        self.read_plans(&mut record).await?;
         match record.said.is_empty() {
             false => Ok(record),
             true => Err(BillingError::tariff(
                 format!("there is no tariff {}, as of height {height}", self.name),
-                "`e2l tariff list` shows the tariffs",
+                "`e2l tariff list` shows the tariffs, and `e2l customer list` the accounts",
             )),
         }
     }
@@ -145,6 +148,12 @@ impl<'a, S: Source> Fetcher<'a, S> {
 
     fn nobody_agreed(&self, record: &Record) -> BillingError<S::Error> {
         let customer = &record.exchange.customer;
+        if record.is_account() {
+            return BillingError::tariff(
+                format!("the account {customer} has no day in that time"),
+                format!("`e2l customer show {customer}` shows when it begins and ends"),
+            );
+        }
         BillingError::tariff(
             format!("{customer} has not agreed to tariff {}", self.name),
             format!(

@@ -9,7 +9,7 @@ use crate::pricing::corrections::{Corrections, OpenPeriod};
 use crate::pricing::evidence::{Evidence, Parameters, Recordings, private_since};
 use crate::pricing::last_reports::LastReports;
 use crate::pricing::witnesses::Witnesses;
-use crate::statement::{RULES, Rules, Statement};
+use crate::statement::{OfAccount, RULES, Rules, Statement};
 use crate::tariff::record::Record;
 use crate::tariff::terms::Terms;
 use billing_terms::{Extra, Rounding, Tariff};
@@ -40,13 +40,14 @@ pub struct Draft {
 }
 
 impl Draft {
-    /// Returns the parameters of a draft as of `record`'s height, by the newest rules.
+    /// Returns the parameters of a draft as of `record`'s height, by the newest rules. `extras` follow those that were
+    /// noted for an account.
     pub fn new(record: &Record, until: Until, extras: Vec<Extra>) -> Self {
         Self {
             until,
             height: record.height,
             rules: RULES,
-            extras,
+            extras: [record.charges(u32::MAX), extras].concat(),
         }
     }
 }
@@ -100,7 +101,7 @@ impl<S: Source> Fetcher<'_, S> {
             time: Interval::new(since, until),
             height: draft.height,
             rules,
-            extras: draft.extras.clone(),
+            extras: with_charges(record, number, &draft.extras),
         };
         self.evidence(record, parameters, recordings, witnesses).await
     }
@@ -200,7 +201,10 @@ impl<S: Source> Fetcher<'_, S> {
                 actor: actor.to_owned(),
                 name: name.to_owned(),
             };
-            let last = gatherer.last_report(recorder, private_since(&evidence.recordings.gathered));
+            let last = gatherer.last_report(
+                recorder,
+                private_since(&evidence.recordings.gathered, evidence.parameters.time.from),
+            );
             if last.await?.map(rfc3339) != awaited.until {
                 return Ok(true);
             }
@@ -232,7 +236,7 @@ impl<S: Source> Fetcher<'_, S> {
             time: Interval::new(since, issued.until_nano),
             height: issued.height,
             rules,
-            extras: issued.extras.clone(),
+            extras: with_charges(record, number, &issued.extras),
         }))
     }
 
@@ -254,10 +258,19 @@ impl<S: Source> Fetcher<'_, S> {
             network: *self.verifier.anchor().network(),
             tariff: self.name.clone(),
             last_version,
+            version: match record.is_account() {
+                true => u32::try_from(record.changes(parameters.number).len()).unwrap_or(u32::MAX),
+                false => recordings.versions.last().map_or(0, |terms| terms.tariff.version),
+            },
+            account: record
+                .is_account()
+                .then(|| of_account(record, &parameters, &recordings.versions)),
             previous_height: previous.map(|before| before.height),
             has_given_up_runs: previous.is_some_and(|before| before.rules != Rules::V1 as u32),
             excluded: record.exclusions_at(parameters.height),
-            corrections: self.corrections(record, &parameters).await?,
+            corrections: self
+                .corrections(record, &parameters, &recordings.versions)
+                .await?,
             parameters,
             recordings,
             witnesses,
@@ -270,6 +283,7 @@ impl<S: Source> Fetcher<'_, S> {
         &self,
         record: &Record,
         new: &Parameters,
+        versions: &[Terms],
     ) -> Result<Corrections, BillingError<S::Error>> {
         let mut corrections = Corrections::default();
         let Some((previous, message)) = record
@@ -279,7 +293,12 @@ impl<S: Source> Fetcher<'_, S> {
             return Ok(corrections);
         };
         let has_other_exclusions = record.exclusions_at(previous.height) != record.exclusions_at(new.height);
-        for number in record.valid_before(new.number) {
+        let longest = versions.iter().map(Terms::late).max().unwrap_or(i64::MAX);
+        let may_be_open = |number: &u32| {
+            let state = record.state(*number).filter(|_| !has_other_exclusions);
+            state.is_none_or(|state| state.until_nano.saturating_add(longest) > message.time_nano)
+        };
+        for number in record.valid_before(new.number).filter(may_be_open) {
             let versions = self.versions(record, number)?;
             let Some(earlier) = self.as_issued(record, number, &versions)? else {
                 continue;
@@ -342,7 +361,10 @@ impl<S: Source> Fetcher<'_, S> {
         {
             let watches = self
                 .gatherer(view)
-                .watches_of(&newest.tariff.recorded_by, private_since(gathered))
+                .watches_of(
+                    &newest.tariff.recorded_by,
+                    private_since(gathered, view.since_nano),
+                )
                 .await;
             let watches = watches.map_err(BillingError::Source)?;
             reported = LastReports::of(
@@ -357,6 +379,24 @@ impl<S: Source> Fetcher<'_, S> {
                 "start those collectors, or name an end that has passed, such as --until 1m",
             )
         })
+    }
+}
+
+/// Returns a statement's added amounts. They begin with those that were noted for it, whatever its issuer has signed.
+fn with_charges(record: &Record, number: u32, signed: &[Extra]) -> Vec<Extra> {
+    let charges = record.charges(number);
+    [&charges, signed.strip_prefix(&charges[..]).unwrap_or(signed)].concat()
+}
+
+/// Returns what a statement says of its account, whose `versions` these are.
+fn of_account(record: &Record, parameters: &Parameters, versions: &[Terms]) -> OfAccount {
+    let scopes = scopes(versions, parameters.time).into_iter();
+    let mut plans =
+        Vec::from_iter(scopes.filter_map(|scope| Some(scope.terms.subscription.as_ref()?.plan.clone())));
+    plans.dedup();
+    OfAccount {
+        details: record.terms_at(parameters.number, parameters.time.to - 1).details,
+        plans,
     }
 }
 

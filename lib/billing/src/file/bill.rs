@@ -4,32 +4,40 @@
 //! proves. A verifier therefore writes the bill again, and compares the bytes. So any change of the markup,
 //! the style or a sentence after a release needs a new version of the file format.
 
+use super::StatementFile;
 use crate::statement::Statement;
-use crate::statement::text::Row;
+use crate::statement::text::{Row, days_later};
 use crate::tariff::record::Record;
-use billing_terms::{Calendar, Party};
-use e2l_usage::DAY;
+use billing_terms::Party;
 
 const STYLE: &str = include_str!("bill.css");
 
 /// Writes the visible part of a bill. Each line of the HTML has at most one table row. `revised_total` is the
 /// lower total that later blocks give, if any.
-pub fn page(statement: &Statement, record: &Record, revised_total: Option<&str>) -> String {
+pub fn page(file: &StatementFile, record: &Record, revised_total: Option<&str>) -> String {
+    let (statement, invoice) = (&file.statement, file.statement.invoice.as_ref());
+    let buyer = match statement.account {
+        Some(_) => file.buyer.as_ref().and_then(|buyer| buyer.value.party()),
+        None => invoice.map(|invoice| invoice.buyer.clone()),
+    };
     let issued = record.issued(statement.number).map(|(_, said)| said.time_nano);
-    let (kind, banner) = match (issued, record.cancelled(statement.number), &statement.invoice) {
+    let (kind, banner) = match (
+        issued,
+        record.cancelled(statement.number),
+        invoice.and(buyer.as_ref()),
+    ) {
         (None, ..) => ("Draft", "This is a draft. It has not been issued."),
         (_, Some(_), _) => (
             "Cancelled statement",
             "Its issuer has cancelled this statement. Do not pay it.",
         ),
-        _ if statement.issuer == statement.customer => (
+        _ if statement.issuer == statement.customer && statement.account.is_none() => (
             "Internal statement",
             "Its issuer bills itself. No customer has agreed to these prices.",
         ),
         (_, _, Some(_)) => ("Invoice", ""),
         (_, _, None) => ("Statement", ""),
     };
-    let invoice = statement.invoice.as_ref();
     let date = issued.map(|nano| format!("{:.10}", statement.calendar().show(nano)));
     let due = date
         .as_deref()
@@ -90,11 +98,7 @@ pub fn page(statement: &Statement, record: &Record, revised_total: Option<&str>)
         banner = paragraph("banner", banner)
             + &paragraph("banner", &later_changes(statement, record, revised_total)),
         seller = party("From", &statement.issuer, invoice.map(|invoice| &invoice.seller)),
-        buyer = party(
-            "Bill to",
-            &statement.customer,
-            invoice.map(|invoice| &invoice.buyer)
-        ),
+        buyer = party("Bill to", &statement.customer, buyer.as_ref()),
         amount = paragraph(
             "amount",
             &format!(
@@ -146,15 +150,6 @@ fn later_changes(statement: &Statement, record: &Record, revised_total: Option<&
         is_disputed.then(|| "The customer disputes this statement.".to_owned()),
     ];
     Vec::from_iter(sentences.into_iter().flatten()).join(" ")
-}
-
-/// Adds days to a date such as `2026-12-01`. It uses UTC, where all days are equally long.
-fn days_later(date: &str, days: u16) -> Option<String> {
-    let utc = Calendar::default();
-    Some(format!(
-        "{:.10}",
-        utc.show(utc.day(date)?.checked_add(i64::from(days) * DAY)?)
-    ))
 }
 
 /// Writes the address block of the seller or the buyer. The issuer chooses the legal details freely, so the

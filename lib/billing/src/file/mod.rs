@@ -6,10 +6,12 @@
 
 mod bill;
 mod html;
+mod personal;
 mod proofs;
 mod v1;
 
 pub use html::{difference, is_saved_by_browser};
+pub use personal::{Details, Salted};
 
 use crate::reconcile::Bill;
 use crate::statement::{RULES, Statement};
@@ -39,6 +41,9 @@ pub struct StatementFile {
     pub version: u32,
     /// The statement.
     pub statement: Statement,
+    /// The details of an account's customer, whose digest the statement has. Omitted once they are erased.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub buyer: Option<Salted<Details>>,
     /// Another system's bill that was compared with the statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bill: Option<Bill>,
@@ -71,6 +76,7 @@ impl StatementFile {
             kind: StatementKind::Statement,
             version: VERSION,
             statement,
+            buyer: None,
             bill: None,
             agreements: agreements
                 .iter()
@@ -129,10 +135,7 @@ impl StatementFile {
     pub fn to_html(&self, record: &Record, revised_total: Option<&str>) -> String {
         let (page, width) = match self.version {
             1 => (v1::page(&self.statement, record), usize::MAX),
-            _ => (
-                bill::page(&self.statement, record, revised_total),
-                html::MAIL_WIDTH,
-            ),
+            _ => (bill::page(self, record, revised_total), html::MAIL_WIDTH),
         };
         // Serialising strings, numbers and lists cannot fail.
         html::write(&page, &serde_json::to_string(self).unwrap_or_default(), width)

@@ -23,7 +23,10 @@ pub fn bytes_of(text: &str) -> Option<Vec<u8>> {
 pub fn pack(answers: &Answers) -> Option<String> {
     let pieces = (answers.size() <= MAX_PROOFS).then(|| answers.to_pieces());
     let pieces = pieces.filter(|pieces| pieces.len() <= MAX_PROOFS)?;
-    let text = text_of(&compress_to_vec_zlib(&pieces, CompressionLevel::DefaultLevel as u8));
+    let text = text_of(&compress_to_vec_zlib(
+        &pieces,
+        CompressionLevel::DefaultLevel as u8,
+    ));
     (text.len() <= MAX_TEXT).then_some(text)
 }
 

@@ -353,7 +353,7 @@ impl<'a> UsageBook<'a> {
                     .then_some(Interval::ALWAYS),
             ),
             Rules::V2 if filter.key == Key::Container => usage.times_of_name(filter),
-            Rules::V2 => filter.times(usage.container, usage.watch),
+            Rules::V2 => self.labels.matches(filter, usage.container, usage.watch),
         }
     }
 

@@ -5,12 +5,18 @@ use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::{Record, TariffName, accepted_periods};
 use crate::tariff::terms::Terms;
 use billing_terms::Unit;
+use e2l_ledger::event::labels::OWNER;
 use e2l_ledger::proof::Anchor;
 use e2l_usage::{Container, Filter, Interval, Watch, merged};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The agreed versions of several tariffs, for finding usage that is billed twice or not at all.
-pub struct Coverage(Vec<CoveringTariff>);
+pub struct Coverage {
+    tariffs: Vec<CoveringTariff>,
+    /// The places of the tariffs that may select a container: those between actors under the empty text, and accounts
+    /// under each of their owners.
+    places: BTreeMap<String, Vec<usize>>,
+}
 
 struct CoveringTariff {
     name: TariffName,
@@ -42,7 +48,54 @@ impl Coverage {
                 versions,
             }
         });
-        Self(tariffs.collect())
+        let mut places = BTreeMap::<_, Vec<_>>::new();
+        for (place, record) in records.iter().enumerate() {
+            let owners = match &record.exchange.account {
+                Some(account) => account.owners.keys().cloned().collect(),
+                None => vec![String::new()],
+            };
+            owners
+                .into_iter()
+                .for_each(|owner| places.entry(owner).or_default().push(place));
+        }
+        Self {
+            tariffs: tariffs.collect(),
+            places,
+        }
+    }
+
+    fn candidates(&self, container: &Container) -> impl Iterator<Item = &CoveringTariff> {
+        let keys = [
+            Some(String::new()),
+            container
+                .placement()
+                .project
+                .map(|name| format!("project={name}")),
+            container
+                .attribute(OWNER)
+                .map(|value| format!("label:{OWNER}={value}")),
+        ];
+        let places = keys.iter().flatten().filter_map(|key| self.places.get(key));
+        let places = BTreeSet::from_iter(places.flatten());
+        places.into_iter().map(|place| &self.tariffs[*place])
+    }
+
+    /// Returns the parts of `time` in which a container is a customer's, even if only a monthly fee pays for it.
+    pub(crate) fn assigned(&self, container: &Container, watch: &Watch, time: Interval) -> Vec<Interval> {
+        let mut times = Vec::new();
+        for CoveringTariff { versions, labels, .. } in self.candidates(container) {
+            let scopes = scopes(versions, time).into_iter();
+            for scope in scopes.filter(|scope| container.recorder.is(&scope.terms.tariff.recorded_by)) {
+                for filter in &scope.terms.containers {
+                    times.extend(labels.within(
+                        filter,
+                        scope.time,
+                        &labels.matches(filter, container, watch),
+                    ));
+                }
+            }
+        }
+        merged(times)
     }
 
     /// Returns each tariff with the parts of `time` in which it selects a container, ascending.
@@ -52,7 +105,7 @@ impl Coverage {
         watch: &'a Watch,
         time: Interval,
     ) -> impl Iterator<Item = (&'a TariffName, Vec<Interval>)> {
-        self.0.iter().map(
+        self.candidates(container).map(
             move |CoveringTariff {
                       name,
                       versions,
@@ -64,7 +117,7 @@ impl Coverage {
                     let lines = scope.terms.lines.iter().filter(|line| {
                         line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
                     });
-                    let matches = |filter: &Filter| filter.times(container, watch);
+                    let matches = |filter: &Filter| labels.matches(filter, container, watch);
                     billed
                         .extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, matches)));
                 }
@@ -77,7 +130,7 @@ impl Coverage {
     /// tariff is paired with the shared selector.
     pub fn with_same_selector<'a>(&'a self, terms: &'a Terms) -> BTreeSet<(&'a TariffName, String)> {
         let mut same = BTreeSet::new();
-        for CoveringTariff { name, versions, .. } in &self.0 {
+        for CoveringTariff { name, versions, .. } in &self.tariffs {
             for scope in scopes(versions, Interval::new(terms.from, i64::MAX)) {
                 let both = terms
                     .containers

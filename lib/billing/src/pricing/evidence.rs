@@ -3,7 +3,7 @@
 use super::book::UsageBook;
 use super::corrections::{Corrections, RaisedPeriod};
 use super::witnesses::Witnesses;
-use crate::statement::Rules;
+use crate::statement::{OfAccount, Rules};
 use crate::tariff::label_days::LabelDays;
 use crate::tariff::record::TariffName;
 use crate::tariff::terms::Terms;
@@ -46,9 +46,13 @@ impl Recordings {
     }
 }
 
-/// Returns the [`Gathered::private_since`] that holds for all of these.
-pub(crate) fn private_since(gathered: &[Gathered]) -> Option<i64> {
-    gathered.iter().map(|one| one.private_since).min().flatten()
+/// Returns the [`Gathered::private_since`] that holds for all of these. For an account without owners it is `since_nano`.
+pub(crate) fn private_since(gathered: &[Gathered], since_nano: i64) -> Option<i64> {
+    gathered
+        .iter()
+        .map(|one| one.private_since)
+        .min()
+        .unwrap_or(Some(since_nano))
 }
 
 /// The issuer's choices for one statement. Everything else follows from the ledger.
@@ -69,6 +73,9 @@ pub struct Evidence {
     pub(crate) parameters: Parameters,
     /// The last version that applied before the period's end. It has the currency, and the taxes of the extras.
     pub(crate) last_version: Tariff,
+    /// The number of the newest agreed version, or of an account's changes.
+    pub(crate) version: u32,
+    pub(crate) account: Option<OfAccount>,
     /// The height of the previous statement, if there is one.
     pub(crate) previous_height: Option<u64>,
     /// Whether the previous statement has left the runs behind that were unconfirmed at its end. Its issuer was

@@ -12,7 +12,7 @@ use crate::money::{exact, fixed, whole};
 use crate::statement::{Line, TierPart};
 use crate::tariff::measure::Quantity;
 use crate::tariff::terms::PricedLine;
-use amounts::{LineAmount, amounts};
+use amounts::{LineAmount, amounts, share};
 use e2l_reader::rfc3339;
 use limits::{has_changed_limit, lacking};
 use reasons::Reasons;
@@ -62,8 +62,14 @@ fn line(
         .iter()
         .zip(&priced.tiers)
         .filter(|(quantity, _)| priced.tiers.len() > 1 && **quantity != whole(0));
+    let prorated = match Vec::from_iter(scope.terms.months(scope.time))[..] {
+        [(month, _)] if priced.tiers.len() > 1 => {
+            Some(share(scope, month)).filter(|share| *share != whole(1))
+        }
+        _ => None,
+    };
     let tiers = tiers.map(|(quantity, (above, price))| TierPart {
-        above: exact(above),
+        above: exact(&prorated.iter().fold(above.clone(), |above, share| above * share)),
         quantity: exact(quantity),
         price: exact(price),
     });
@@ -94,6 +100,12 @@ fn line(
         without_limit,
         unknown_limit,
         above_hosts: (numbers.above_hosts != whole(0)).then(|| exact(&numbers.above_hosts)),
+        discount: scope
+            .terms
+            .subscription
+            .as_ref()
+            .and_then(|one| one.discount.clone()),
+        prorated: prorated.as_ref().map(exact),
     };
     LineTotal {
         line,

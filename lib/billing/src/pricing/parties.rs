@@ -2,10 +2,11 @@
 
 use super::statement::Pricing;
 use crate::statement::{Correction, Rules};
-use billing_terms::{Invoice, Party};
+use crate::tariff::terms::Terms;
+use billing_terms::{Invoice, Party, Tariff};
 
 /// A change of an invoice's buyer or seller within a statement's period.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Succession<'a> {
     /// `buyer` or `seller`.
     pub role: &'static str,
@@ -14,7 +15,7 @@ pub struct Succession<'a> {
     /// The party after the change.
     pub after: &'a Party,
     /// The first day of the new party, such as `2026-12-01`.
-    pub from: &'a str,
+    pub from: String,
 }
 
 /// Returns whether two entries name the same legal person. Its address may change.
@@ -23,29 +24,23 @@ fn is_same(one: &Party, other: &Party) -> bool {
     one.name == other.name && numbers.is_none_or(|(one, other)| one == other)
 }
 
-impl<'a> Pricing<'a> {
-    /// Returns the invoice's details: the buyer of the period, and the rest from the newest version with the
-    /// period's seller. So a new bank account is on the next invoice.
-    pub(super) fn invoice(&self) -> Option<Invoice> {
-        let mut versions = self
-            .book
-            .versions
-            .iter()
-            .rev()
-            .map(|terms| terms.tariff.invoice.as_ref());
-        let of_period = self.evidence.last_version.invoice.as_ref();
-        let Some(of_period) = of_period.filter(|_| self.book.rules != Rules::V1) else {
-            return versions.next()?.cloned();
-        };
-        let newest = versions
-            .flatten()
-            .find(|newer| is_same(&newer.seller, &of_period.seller));
-        Some(Invoice {
-            buyer: of_period.buyer.clone(),
-            ..newest?.clone()
-        })
-    }
+/// Returns an invoice's details: the buyer of the period's `last` version, and the rest from the newest of `versions` with
+/// its seller. So a new bank account is on the next invoice.
+pub(crate) fn invoice(rules: Rules, versions: &[Terms], last: &Tariff) -> Option<Invoice> {
+    let mut versions = versions.iter().rev().map(|terms| terms.tariff.invoice.as_ref());
+    let Some(of_period) = last.invoice.as_ref().filter(|_| rules != Rules::V1) else {
+        return versions.next()?.cloned();
+    };
+    let newest = versions
+        .flatten()
+        .find(|newer| is_same(&newer.seller, &of_period.seller));
+    Some(Invoice {
+        buyer: of_period.buyer.clone(),
+        ..newest?.clone()
+    })
+}
 
+impl<'a> Pricing<'a> {
     /// Returns the corrections of time in which the buyer was another than the statement's, each with that buyer.
     pub fn corrections_of_other_buyers(&self) -> impl Iterator<Item = (&Correction, &Party)> {
         let invoice = self.evidence.last_version.invoice.as_ref();
@@ -57,11 +52,11 @@ impl<'a> Pricing<'a> {
 
     /// Returns the first change of the buyer or the seller within the period. One invoice cannot name both.
     pub fn succession(&self) -> Option<Succession<'a>> {
-        let versions = self.scopes.iter().map(|scope| &scope.terms.tariff);
+        let versions = self.scopes.iter().map(|scope| scope.terms);
         let invoices =
-            Vec::from_iter(versions.filter_map(|tariff| Some((tariff.invoice.as_ref()?, &tariff.from))));
+            Vec::from_iter(versions.filter_map(|terms| Some((terms.tariff.invoice.as_ref()?, terms))));
         let mut pairs = invoices.iter().zip(invoices.iter().skip(1));
-        pairs.find_map(|((old, _), (new, from))| {
+        pairs.find_map(|((old, _), (new, terms))| {
             let parties = [
                 ("buyer", &old.buyer, &new.buyer),
                 ("seller", &old.seller, &new.seller),
@@ -71,7 +66,7 @@ impl<'a> Pricing<'a> {
                 role,
                 before,
                 after,
-                from,
+                from: format!("{:.10}", terms.calendar.show(terms.from)),
             })
         })
     }

@@ -8,6 +8,7 @@ use super::late;
 use super::lines::amounts::LineAmount;
 use super::lines::run_parts::{RunPart, parts};
 use super::lines::{LineTotal, lines};
+use super::parties::invoice;
 use super::taxes::taxes;
 use crate::money::{Exact, exact, fixed, number, round, whole};
 use crate::statement::{EventCounts, Rules, Statement, TaxAmount};
@@ -85,9 +86,10 @@ impl<'a> Pricing<'a> {
             issuer: evidence.tariff.issuer.clone(),
             customer: last.customer.clone(),
             tariff: evidence.tariff.name.clone(),
-            tariff_version: versions.last().map_or(0, |terms| terms.tariff.version),
+            tariff_version: evidence.version,
             number: parameters.number,
-            invoice: self.invoice(),
+            invoice: invoice(book.rules, versions, last),
+            account: evidence.account.clone(),
             since: rfc3339(parameters.time.from),
             until: rfc3339(parameters.time.to),
             time_zone: last.time_zone.clone().zip(last.time_zone_rule.clone()),

@@ -6,7 +6,7 @@ pub mod focus;
 mod limit_notes;
 pub mod text;
 
-use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
+use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, IssuedTax, Unit};
 use e2l_ledger::{Digest, Domain};
 use e2l_reader::nano_of;
 use e2l_usage::{DAY, Interval};
@@ -46,17 +46,20 @@ pub struct Statement {
     pub network: Digest,
     /// The actor who issues the statement.
     pub issuer: String,
-    /// The actor who pays.
+    /// The actor who pays, or the account's handle.
     pub customer: String,
     /// The tariff's name.
     pub tariff: String,
-    /// The newest tariff version on which both sides had agreed.
+    /// The newest tariff version on which both sides had agreed, or the number of the account's changes.
     pub tariff_version: u32,
     /// The statement's number within its tariff, from 1.
     pub number: u32,
     /// The legal details, with the buyer of the billed period; omitted if the tariff has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoice: Option<Invoice>,
+    /// What an account's statement has in place of an agreement and a buyer; omitted for a tariff between actors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<OfAccount>,
     /// Start of the billed period, in RFC 3339.
     pub since: String,
     /// End of the billed period, exclusive, in RFC 3339.
@@ -104,6 +107,29 @@ pub struct Statement {
     pub excluded: BTreeSet<Exclusion>,
     /// The collectors whose events are billed, and up to when each has reported.
     pub reporting: Vec<Reporting>,
+}
+
+/// What a statement says of its account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OfAccount {
+    /// The salted digest of the customer's details at the end of the period; omitted if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<String>,
+    /// The plans of the lines, in their order.
+    pub plans: Vec<PlanUse>,
+}
+
+/// A version of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PlanUse {
+    /// The plan's name.
+    pub name: String,
+    /// The version's number.
+    pub version: u32,
+    /// The time of the block that has published it, in RFC 3339.
+    pub published: String,
 }
 
 /// The breakdown of the events that were read for a statement into billed and unbilled ones.
@@ -173,6 +199,12 @@ pub struct Line {
     /// The quantity that is not billed, because it exceeds what the hosts have; omitted if it is zero.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub above_hosts: Option<String>,
+    /// The account's discount in percent, which the prices include; omitted if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub discount: Option<String>,
+    /// The share of a month to which `tiers` have shrunk; omitted if it is whole, or the line has several months.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prorated: Option<String>,
 }
 
 /// A number of containers, and some of their names.
@@ -333,8 +365,18 @@ impl Statement {
             .ok()?,
             corrects: self.corrections.iter().map(|one| one.statement).collect(),
             total: self.total.clone(),
+            taxes: self.account.iter().flat_map(|_| self.issued_taxes()).collect(),
             extras: self.extras.clone(),
             digest: self.digest().to_string(),
+        })
+    }
+
+    /// Returns the taxes, as an account's statement has them on the ledger.
+    pub fn issued_taxes(&self) -> impl Iterator<Item = IssuedTax> {
+        self.taxes.iter().map(|tax| IssuedTax {
+            name: tax.name.clone(),
+            percent: tax.percent.clone(),
+            amount: tax.amount.clone(),
         })
     }
 

@@ -4,11 +4,11 @@
 //! that version gets a copy of them, as `file/v1` has.
 
 use super::{CostGroup, Line, Statement, TaxAmount, limit_notes};
-use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
+use crate::money::{Exact, decimals_of, exact, fixed, number, parse, shortened, whole};
 use crate::tariff::units::unit_name;
 use billing_terms::{Calendar, TariffAction};
 use e2l_reader::nano_of;
-use e2l_usage::Uncertainty;
+use e2l_usage::{DAY, Uncertainty};
 use serde::Serialize;
 use std::fmt;
 
@@ -80,6 +80,21 @@ pub fn deed_in_words(deed: &TariffAction) -> String {
         TariffAction::Agree { version, .. } => format!("agreed to version {version}"),
         TariffAction::Decline { version } => format!("declined version {version}"),
         TariffAction::Retract { version } => format!("retracted version {version}"),
+        TariffAction::Publish(plan) => format!("published version {}", plan.version),
+        TariffAction::Change(change) => {
+            format!(
+                "set the terms from {} UTC on",
+                Calendar::default().show(change.from_nano)
+            )
+        }
+        TariffAction::Charge(extra) => {
+            format!("noted {} for the next statement: {}", extra.amount, extra.text)
+        }
+        TariffAction::Inherit(owners) => {
+            let owners = Vec::from_iter(owners.iter().map(String::as_str));
+            format!("noted that another customer has had {}", owners.join(", "))
+        }
+        TariffAction::End { until_nano: i64::MAX } => "took back its end".to_owned(),
         TariffAction::End { until_nano } => {
             format!("ended it from {} UTC on", Calendar::default().show(*until_nano))
         }
@@ -177,6 +192,7 @@ impl Statement {
         {
             text += &format!(", from {:.10}", self.local(&line.since));
         }
+        text.extend(line.discount.iter().map(|percent| format!(", {percent}% off")));
         let whole_line = Row {
             number: Some(line.number),
             text,
@@ -193,7 +209,7 @@ impl Statement {
             text: match (tier.above.as_str(), tier.price.as_str()) {
                 ("0", "0") => "- free".to_owned(),
                 ("0", _) => "- first tier".to_owned(),
-                (above, _) => format!("- above {above}"),
+                (above, _) => format!("- above {}", shortened(above, DECIMALS)),
             },
             quantity: shortened(&tier.quantity, DECIMALS),
             price: tier.price.clone(),
@@ -245,6 +261,15 @@ impl Statement {
 
     fn remarks(&self) -> Vec<String> {
         let mut remarks = limit_notes::remarks(&self.lines);
+        for line in &self.lines {
+            remarks.extend(line.prorated.iter().map(|share| {
+                let percent = shortened(&exact(&(number(share) * whole(100))), 1);
+                format!(
+                    "Line {}: free units and tiers are those of {percent}% of a month.",
+                    line.number
+                )
+            }));
+        }
         remarks.extend(self.ranges_in_words());
         if self
             .lines
@@ -290,6 +315,14 @@ impl Statement {
                 }
                 Some(_) => {}
             }
+        }
+        for plan in self.account.iter().flat_map(|account| &account.plans) {
+            remarks.push(format!(
+                "Version {} of the plan {} was published on {:.10}.",
+                plan.version,
+                plan.name,
+                self.local(&plan.published)
+            ));
         }
         remarks.push(format!(
             "Computed from {} signed event{}, up to block {}.",
@@ -358,6 +391,15 @@ impl Statement {
     }
 }
 
+/// Adds days to a date such as `2026-12-01`. It uses UTC, where all days are equally long.
+pub(crate) fn days_later(date: &str, days: u16) -> Option<String> {
+    let utc = Calendar::default();
+    Some(format!(
+        "{:.10}",
+        utc.show(utc.day(date)?.checked_add(i64::from(days) * DAY)?)
+    ))
+}
+
 /// Groups the lines that have the same `kind`. No group is empty.
 pub(super) fn grouped<'a, K: PartialEq>(
     lines: impl Iterator<Item = &'a Line>,
@@ -378,11 +420,6 @@ pub(super) fn numbers_of(lines: &[&Line]) -> String {
     let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string()));
     let noun = if lines.len() == 1 { "Line" } else { "Lines" };
     format!("{noun} {}", numbers.join(", "))
-}
-
-fn decimals_of(amount: &str) -> u8 {
-    let fraction = amount.split_once('.').map_or("", |(_, fraction)| fraction);
-    u8::try_from(fraction.len()).unwrap_or(u8::MAX)
 }
 
 /// Returns the first [`MAX_LISTED`] sentences. If there are more, appends "and N more `what`".

@@ -2,13 +2,17 @@
 //! which the actors had agreed to record that label.
 
 use super::terms::{PricedLine, Terms};
-use e2l_ledger::event::labels::is_always_recorded;
+use e2l_ledger::event::labels::{OWNER, is_always_recorded};
 use e2l_ledger::proof::Anchor;
-use e2l_usage::{Filter, Interval, Key, label_days, merged};
+use e2l_usage::{Container, Filter, Interval, Key, Watch, label_days, merged};
 use std::collections::BTreeMap;
 
 /// For each label that a tariff selects by, the days for which the actors had agreed to record that label.
-pub struct LabelDays(BTreeMap<String, Vec<Interval>>);
+pub struct LabelDays {
+    days: BTreeMap<String, Vec<Interval>>,
+    /// For an account, the days on which the owners' label takes a container out of its project.
+    of_owners: Vec<Interval>,
+}
 
 impl LabelDays {
     /// Looks up the days of all labels that `versions` use, in the configurations up to `height`.
@@ -26,7 +30,25 @@ impl LabelDays {
                 }
             }
         }
-        Self(days)
+        let is_account = versions.iter().any(|terms| terms.subscription.is_some());
+        let of_owners = is_account.then(|| label_days(anchor, OWNER, height));
+        Self {
+            days,
+            of_owners: of_owners.unwrap_or_default(),
+        }
+    }
+
+    /// Returns the times in which a line's `of` or one of the `containers` matches a container, ascending.
+    pub fn matches(&self, filter: &Filter, container: &Container, watch: &Watch) -> Vec<Interval> {
+        let times = filter.times(container, watch);
+        let has_label = || container.attribute(OWNER).is_some_and(|value| !value.is_empty());
+        match filter.key == Key::Project && !self.of_owners.is_empty() && has_label() {
+            true => times
+                .iter()
+                .flat_map(|time| time.without(&self.of_owners))
+                .collect(),
+            false => times,
+        }
     }
 
     /// Returns the parts of `time` in which a line bills a container, ascending. `matches` returns the
@@ -63,7 +85,7 @@ impl LabelDays {
         let times = time.common_with(times);
         match &filter.key {
             Key::Label(key) => {
-                let days = self.0.get(key).map_or(&[][..], Vec::as_slice);
+                let days = self.days.get(key).map_or(&[][..], Vec::as_slice);
                 times.flat_map(|time| time.common_with(days)).collect()
             }
             _ => times.collect(),

@@ -4,9 +4,12 @@
 //! into [`Terms`](terms::Terms). Each line of a version has a [`Measure`](measure::Measure) that counts runs
 //! in the line's unit, as the table in [`units`] defines it.
 
+pub mod account;
+pub mod accounts;
 pub mod changes;
 pub mod label_days;
 pub mod measure;
+pub mod plan;
 pub mod record;
 pub mod terms;
 pub mod units;

@@ -1,17 +1,20 @@
 //! The messages on the ledger about one tariff, and the state of its versions and statements.
 
 use super::changes::{Change, changes};
+use super::plan::Plan;
 use super::terms::Terms;
 use crate::statement::Statement;
+use crate::statement::text::deed_in_words;
 use billing_terms::{
     Exchange, Exclusion, Issued, Message, MessageOrigin, ROLES, StatementState, Tariff, TariffAction,
 };
 use e2l_ledger::{Digest, Domain, LogEntry, Member};
 use e2l_reader::actor_of;
-use e2l_usage::{DAY, Interval};
-use std::collections::BTreeSet;
+use e2l_usage::{DAY, ForeignTimes, Interval};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 /// The full name of a tariff, written as `ISSUER/NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +53,8 @@ pub struct TariffMessage {
     pub deed: TariffAction,
     /// The member who sent the message.
     pub by: Member,
+    /// The account's handle, if its issuer passes on what the customer has said.
+    pub passed_on_for: Option<String>,
     /// Id of the transaction that carried the message.
     pub transaction: Digest,
     /// Height of the message's block.
@@ -58,7 +63,35 @@ pub struct TariffMessage {
     pub time_nano: i64,
 }
 
-/// All valid messages about one tariff, and the state that results from them.
+impl TariffMessage {
+    /// Describes the message in words that follow the sender's name.
+    pub fn in_words(&self) -> String {
+        let passed_on = self
+            .passed_on_for
+            .iter()
+            .map(|handle| format!("passed on that {handle} "));
+        String::from_iter(passed_on) + &deed_in_words(&self.deed)
+    }
+}
+
+/// Parses an entry of a log about the tariff or the accounts called `name`. An error must not be skipped, because the
+/// message could change any amount.
+pub(crate) fn read_message(entry: &LogEntry, name: impl fmt::Display) -> Result<Message, String> {
+    serde_json::from_slice(&entry.value).map_err(|error| {
+        let height = entry.provenance.height;
+        format!("this release cannot read the message about tariff {name} at height {height}: {error}")
+    })
+}
+
+pub(super) fn origin(entry: &LogEntry) -> MessageOrigin {
+    MessageOrigin {
+        digest: Domain::Value.hash(&entry.value).0,
+        height: entry.provenance.height,
+        time_nano: entry.provenance.block_time_nano,
+    }
+}
+
+/// All valid messages about one tariff or account, and the state that results from them.
 #[derive(Debug, Clone)]
 pub struct Record {
     /// The tariff's name.
@@ -71,6 +104,10 @@ pub struct Record {
     pub height: u64,
     /// Each time an exclusion came into force or ended: the height, and the exclusion.
     exclusion_changes: Vec<(u64, Exclusion)>,
+    /// An account's plans, by name.
+    pub plans: BTreeMap<String, Arc<Plan>>,
+    /// The times in which an account's owners are not its own, from each height at which they may have changed.
+    pub(super) foreign_times: Vec<(u64, ForeignTimes)>,
 }
 
 /// Returns the number of the statement that a message is about; `None` if it is about the tariff itself.
@@ -109,32 +146,43 @@ impl Record {
     /// # Errors
     /// This release cannot read a message. It could change any amount, so it must not be skipped.
     pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Result<Self, String> {
-        let mut record = Self {
+        let mut record = Self::empty(name, height);
+        for entry in entries {
+            record.push(entry, read_message(entry, &record.name)?);
+        }
+        Ok(record)
+    }
+
+    pub(super) fn empty(name: TariffName, height: u64) -> Self {
+        Self {
             name,
             said: Vec::new(),
             exchange: Exchange::default(),
             height,
             exclusion_changes: Vec::new(),
-        };
-        for entry in entries {
-            let message = serde_json::from_slice(&entry.value).map_err(|error| {
-                let (name, height) = (&record.name, entry.provenance.height);
-                format!(
-                    "this release cannot read the message about tariff {name} at height {height}: {error}"
-                )
-            })?;
-            record.push(entry, message);
+            plans: BTreeMap::new(),
+            foreign_times: Vec::new(),
         }
-        Ok(record)
     }
 
-    fn push(&mut self, entry: &LogEntry, message: Message) {
-        let place = &entry.provenance;
-        let block = MessageOrigin {
-            digest: Domain::Value.hash(&entry.value).0,
-            height: place.height,
-            time_nano: place.block_time_nano,
+    /// Gives an account those of `plans` that it has chosen, and their currency.
+    pub(crate) fn take_plans(&mut self, plans: &BTreeMap<String, Arc<Plan>>) {
+        let Some(account) = &mut self.exchange.account else {
+            return;
         };
+        let chosen = account
+            .plans
+            .iter()
+            .filter_map(|name| Some((name.clone(), plans.get(name)?.clone())));
+        self.plans = chosen.collect();
+        if let Some(first) = self.plans.values().find_map(|plan| plan.publications.first()) {
+            self.exchange.currency.clone_from(&first.tariff.currency);
+            account.decimals = first.tariff.decimals();
+        }
+    }
+
+    pub(super) fn push(&mut self, entry: &LogEntry, message: Message) {
+        let (place, block) = (&entry.provenance, origin(entry));
         let is_here = (&message.issuer, &message.tariff) == (&self.name.issuer, &self.name.name);
         let may_speak = ROLES.contains(&place.sender.role.as_str());
         let in_force = self.exchange.exclusions.in_force().count();
@@ -144,13 +192,26 @@ impl Record {
             {
                 self.exclusion_changes.push((place.height, exclusion.clone()));
             }
+            let (is_customers, moves_owners) = match message.deed {
+                TariffAction::Accept { .. }
+                | TariffAction::Dispute { .. }
+                | TariffAction::Withdraw { .. } => (true, false),
+                TariffAction::Change(_) | TariffAction::End { .. } | TariffAction::Inherit(_) => {
+                    (false, true)
+                }
+                _ => (false, false),
+            };
             self.said.push(TariffMessage {
                 deed: message.deed,
                 by: Member::clone(&place.sender),
+                passed_on_for: (is_customers && self.is_account()).then_some(message.tariff),
                 transaction: place.transaction,
                 height: place.height,
                 time_nano: place.block_time_nano,
             });
+            if moves_owners {
+                self.note_foreign_times(place.height);
+            }
         }
     }
 
@@ -197,10 +258,15 @@ impl Record {
         in_force.into_iter().cloned().collect()
     }
 
-    /// Returns whether the customer has accepted a statement. An accepted statement cannot be cancelled, so
-    /// we no longer check the rules, height and time that its issuer chose.
+    /// Returns whether a statement is accepted, so that it cannot be cancelled.
     pub fn is_accepted(&self, number: u32) -> bool {
         self.state(number).is_some_and(|state| state.is_accepted)
+    }
+
+    /// Returns whether the customer has accepted a statement with a key of its own. We then no longer check the rules,
+    /// height and time that its issuer chose.
+    pub fn is_settled(&self, number: u32) -> bool {
+        self.is_accepted(number) && !self.is_account()
     }
 
     /// Returns a collector that the issuer should have waited for before issuing a statement. `None` if there
@@ -208,7 +274,7 @@ impl Record {
     pub fn unawaited_collector<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
         let (_, said) = self
             .issued(statement.number)
-            .filter(|_| !self.is_accepted(statement.number))?;
+            .filter(|_| !self.is_settled(statement.number))?;
         // A leader can backdate a block by up to half a day, so the statement may have been issued that much
         // later than its block says.
         statement
@@ -217,11 +283,14 @@ impl Record {
     }
 
     /// Returns the tariff versions that were agreed before statement `number` was issued, ascending. If it is
-    /// not issued, returns all agreed versions.
+    /// not issued, returns all agreed versions. An account has one for each time in which its terms stay the same.
     ///
     /// # Errors
     /// This release cannot compute one of the versions. The error says why.
     pub fn agreed(&self, number: u32) -> Result<Vec<Terms>, String> {
+        if self.is_account() {
+            return self.account_versions(number);
+        }
         let (mut proposed, mut agreed) = (Vec::new(), Vec::new());
         for said in self.messages_before(number) {
             match &said.deed {
@@ -307,7 +376,7 @@ impl Record {
     }
 
     /// Returns the messages before statement `number` was issued, or all messages if it is not issued.
-    fn messages_before(&self, number: u32) -> impl Iterator<Item = &TariffMessage> {
+    pub(super) fn messages_before(&self, number: u32) -> impl Iterator<Item = &TariffMessage> {
         let is_issue = move |said: &&TariffMessage| matches!(&said.deed, TariffAction::Issue(issued) if issued.number == number);
         self.said.iter().take_while(move |said| !is_issue(said))
     }

@@ -3,6 +3,7 @@
 use super::measure::Measure;
 use super::units::UnitDefinition;
 use crate::money::{Exact, parse, whole};
+use crate::statement::PlanUse;
 use billing_terms::{Calendar, Rate, Tariff, WHOLE_HOST};
 use e2l_usage::{DAY, Filter, Interval, Key};
 
@@ -24,6 +25,19 @@ pub struct Terms {
     pub containers: Vec<Filter>,
     /// The parsed lines, in the tariff's order.
     pub(crate) lines: Vec<PricedLine>,
+    /// Where an account's version comes from; `None` for a tariff between actors, and for a plan itself.
+    pub subscription: Option<Subscription>,
+}
+
+/// An account's use of a plan.
+#[derive(Debug, Clone)]
+pub struct Subscription {
+    /// The plan and its version.
+    pub plan: PlanUse,
+    /// The percentage by which the plan's prices were lowered.
+    pub discount: Option<String>,
+    /// How long the account has this plan without a break, in whatever version.
+    pub time: Interval,
 }
 
 /// A tariff line with its prices and its selector parsed.
@@ -47,6 +61,19 @@ impl Terms {
     /// A field is invalid, or a selector uses a key that the ledger does not index. The error says which.
     pub fn of(tariff: Tariff) -> Result<Self, String> {
         tariff.check()?;
+        Self::parse(tariff)
+    }
+
+    /// Like [`of`](Self::of), for a version of a plan.
+    ///
+    /// # Errors
+    /// A field is invalid. The error says which.
+    pub fn of_plan(plan: Tariff) -> Result<Self, String> {
+        plan.check_plan()?;
+        Self::parse(plan)
+    }
+
+    pub(super) fn parse(tariff: Tariff) -> Result<Self, String> {
         let (calendar, from) = tariff.beginning()?;
         let containers = tariff.containers.iter().map(|text| {
             let filter = Filter::parse(text).map_err(|error| format!("`{}`: {error}", text.escape_debug()))?;
@@ -73,8 +100,15 @@ impl Terms {
             calendar,
             containers: containers.collect::<Result<_, String>>()?,
             lines: lines.collect::<Result<_, String>>()?,
+            subscription: None,
             tariff,
         })
+    }
+
+    /// Returns the part of a month that has one set of free units and tiers. An account's shrink with it.
+    pub(crate) fn allowance_time(&self, month: Interval) -> Interval {
+        let part = self.subscription.as_ref().and_then(|one| one.time.common(month));
+        part.unwrap_or(month)
     }
 
     /// Formats a time in the version's time zone, with the zone's name.

@@ -4,8 +4,9 @@ use super::anchor::Anchor;
 use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
 use crate::encoding::{Canonical, Digest, Domain};
-use crate::state::{LogEntry, LogHead, MapProof, Provenance, StateKey, verify_range};
+use crate::state::{LogEntry, LogHead, MapProof, Provenance, StateKey, narrow_range, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
+use std::ops::Range;
 
 /// A log entry in a [`LogPageProof`], where its position is implied.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -104,6 +105,30 @@ impl LogPageProof {
             length: self.head.length,
             digests,
             block,
+        })
+    }
+
+    /// Returns the positions of the entries.
+    pub fn positions(&self) -> Range<u64> {
+        self.from..self.from.saturating_add(self.entries.len() as u64)
+    }
+
+    /// Returns the proof of only some of the entries; `None` if the page lacks one, or is malformed.
+    pub fn narrowed(&self, positions: Range<u64>) -> Option<Self> {
+        let place = |position: u64| usize::try_from(position.checked_sub(self.from)?).ok();
+        let whole = (self.from, &self.digests()[..], &self.beside[..]);
+        Some(Self {
+            chaincode: self.chaincode.clone(),
+            log: self.log.clone(),
+            head: self.head.clone(),
+            head_proof: self.head_proof.clone(),
+            from: positions.start,
+            entries: self
+                .entries
+                .get(place(positions.start)?..place(positions.end)?)?
+                .to_vec(),
+            beside: narrow_range(self.head.length, whole, positions)?,
+            finality: self.finality.clone(),
         })
     }
 

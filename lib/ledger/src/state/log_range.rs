@@ -3,6 +3,7 @@
 
 use super::log::LogHead;
 use crate::encoding::{Digest, Domain};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// A perfect subtree: its first position and its size.
@@ -86,6 +87,41 @@ fn collect<E>(
         collect(right, range, root, beside)?;
     }
     Ok(())
+}
+
+/// Returns the sibling hashes that prove `part` of the entries from position `from` on, given those that prove them all.
+/// `None` if `beside` lacks one.
+pub fn narrow_range(
+    length: u64,
+    (from, entries, beside): (u64, &[Digest], &[Digest]),
+    part: Range<u64>,
+) -> Option<Vec<Digest>> {
+    type Roots = BTreeMap<(u64, u64), Digest>;
+    fn root(known: &Roots, subtree: Subtree) -> Option<Digest> {
+        known.get(&(subtree.start, subtree.size)).copied().or_else(|| {
+            let (left, right) = (subtree.size > 1).then(|| subtree.halves())?;
+            Some(Domain::MerkleNode.hash_pair(&root(known, left)?, &root(known, right)?))
+        })
+    }
+    let mut known = Roots::from_iter((from..).zip(entries).map(|(start, entry)| ((start, 1), *entry)));
+    let mut beside = beside.iter();
+    let note = |of: Range<u64>| {
+        let sibling = *beside.next().ok_or(())?;
+        known.insert((of.start, of.end - of.start), sibling);
+        Ok::<_, ()>(sibling)
+    };
+    prove_range_with(length, from..from + entries.len() as u64, note).ok()?;
+    let find = |Range { start, end }: Range<u64>| {
+        root(
+            &known,
+            Subtree {
+                start,
+                size: end - start,
+            },
+        )
+        .ok_or(())
+    };
+    prove_range_with(length, part, find).ok()
 }
 
 /// Computes the root of a perfect subtree from its entries, or from the roots of equally sized subtrees.

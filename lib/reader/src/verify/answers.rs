@@ -8,7 +8,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use bytes::Bytes;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeader, LogPageProof};
 use e2l_ledger::{Canonical, Digest, Member, StateKey};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 /// Identifies a page (a range of a log's entries) by contract, log and first position.
@@ -78,6 +78,32 @@ impl Answers {
         proofs.map(Vec::len).sum()
     }
 
+    /// Cuts the pages of a log down to the entries at `positions`. If that leaves none, one page still proves its head.
+    fn narrow(&mut self, (chaincode, log): &(String, Vec<u8>), positions: &BTreeSet<u64>) {
+        let name = |from| (chaincode.clone(), log.clone(), from);
+        let whole = self.pages.extract_if(name(0)..=name(u64::MAX), |_, _| true);
+        let whole = Vec::from_iter(whole.filter_map(|(_, page)| LogPageProof::decode(&page).ok()));
+        let (mut parts, mut next) = (Vec::new(), 0);
+        for page in &whole {
+            let all = page.positions();
+            let wanted = Vec::from_iter(positions.range(all.start.max(next)..all.end.max(next)).copied());
+            for run in wanted.chunk_by(|one, other| one + 1 == *other) {
+                parts.extend(page.narrowed(run[0]..run[0] + run.len() as u64));
+            }
+            next = all.end.max(next);
+        }
+        if let Some(page) = whole.last().filter(|_| parts.is_empty()) {
+            parts.push(LogPageProof {
+                from: 0,
+                entries: Vec::new(),
+                beside: Vec::new(),
+                ..page.clone()
+            });
+        }
+        self.pages
+            .extend(parts.iter().map(|page| (name(page.from), page.encode())));
+    }
+
     /// Verifies every answer, whether or not a read will ask for it. `anchor` learns the configuration
     /// changes. Returns the oldest block that a page is proven at: the answers show the ledger up to it.
     ///
@@ -138,6 +164,15 @@ impl Source for Answers {
         Ok(within.last().map_or(0, |((_, _, from), _)| *from))
     }
 
+    fn next_page(&self, chaincode: &str, log: &[u8], position: u64) -> Option<u64> {
+        let name = |from| (chaincode.to_owned(), log.to_vec(), from);
+        let mut later = self.pages.range(name(position)..=name(u64::MAX));
+        let page = later
+            .next()
+            .or_else(|| self.pages.range(name(0)..name(position)).next_back());
+        page.map(|((_, _, from), _)| *from)
+    }
+
     async fn config_changes(&self, after: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
         let changes = self.changes.get(&after).into_iter().flatten();
         Ok(changes.cloned().map(Bytes::from).collect())
@@ -149,7 +184,11 @@ impl Source for Answers {
 pub struct RecordingSource<S> {
     source: S,
     kept: Mutex<Answers>,
+    disclosed: Mutex<Disclosed>,
 }
+
+/// The positions that others may see, for the contracts' logs of which they may not see all.
+type Disclosed = BTreeMap<(String, Vec<u8>), BTreeSet<u64>>;
 
 impl<S> RecordingSource<S> {
     /// Wraps a source, with no pages recorded yet.
@@ -157,6 +196,7 @@ impl<S> RecordingSource<S> {
         Self {
             source,
             kept: Mutex::default(),
+            disclosed: Mutex::default(),
         }
     }
 
@@ -174,10 +214,14 @@ impl<S> RecordingSource<S> {
     /// the source sent are not used directly, because the source could have added unverified ones.
     pub fn answers(&self, anchor: &Anchor) -> Answers {
         let changes = Vec::from_iter(anchor.changes_up_to(u64::MAX).iter().map(Canonical::encode));
-        Answers {
+        let mut answers = Answers {
             pages: self.change(|kept| kept.pages.clone()),
             ..Answers::with_changes(changes)
+        };
+        for (log, positions) in &*self.disclosed.lock().unwrap_or_else(PoisonError::into_inner) {
+            answers.narrow(log, positions);
         }
+        answers
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut Answers) -> T) -> T {
@@ -200,6 +244,12 @@ impl<S: Source> Source for RecordingSource<S> {
 
     async fn last_within(&self, chaincode: &str, log: &[u8], bound: BlockBound) -> Result<u64, S::Error> {
         self.source.last_within(chaincode, log, bound).await
+    }
+
+    fn disclose(&self, chaincode: &str, log: &[u8], positions: &[u64]) {
+        let mut disclosed = self.disclosed.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = disclosed.entry((chaincode.to_owned(), log.to_vec())).or_default();
+        known.extend(positions);
     }
 
     async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, S::Error> {

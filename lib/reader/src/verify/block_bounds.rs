@@ -59,45 +59,71 @@ pub(super) async fn search<S: Source + ?Sized>(
     Ok(within)
 }
 
+/// Whether a file may leave out entries of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Holes {
+    /// The part must be proven complete.
+    Refused,
+    /// Some entries may be another customer's. The caller sees from the positions which are missing.
+    Allowed,
+}
+
+/// What surrounds the part of a log that [`Verifier::log_between`] has read.
+#[derive(Debug, Clone)]
+pub struct Surroundings {
+    /// The last entry before the part.
+    pub before: Option<LogEntry>,
+    /// The position of the first entry after the part, or else the log's length.
+    pub end: u64,
+    /// The block that proves that end.
+    pub block: FinalHeader,
+}
+
 impl<S: Source> Verifier<S> {
-    /// Passes each entry of a log that is beyond `after` and within `until` to `each`, in order. Returns the last entry
-    /// within `after`, and the block as of which no entry is missing.
+    /// Passes each entry of a log that is beyond `after` and within `until` to `each`, in order.
     ///
     /// # Errors
     /// The source does not answer, its proof is invalid, or `each` fails.
     pub async fn log_between(
         &self,
-        chaincode: &str,
-        log: &[u8],
+        (chaincode, log): (&str, &[u8]),
         [after, until]: [BlockBound; 2],
+        holes: Holes,
         mut each: impl FnMut(LogEntry) -> Result<(), Unproven>,
-    ) -> Result<(Option<LogEntry>, FinalHeader), S::Error> {
+    ) -> Result<Surroundings, S::Error> {
         let first = self.source().last_within(chaincode, log, after).await?;
         let (mut next, mut before) = (first, None);
         let wanted = if after == until { 2 } else { u64::MAX };
         loop {
-            let (proof, page) = self.log_page(chaincode, log, next, wanted).await?;
+            let shown = (holes == Holes::Allowed).then(|| self.source().next_page(chaincode, log, next));
+            let shown = shown.flatten();
+            let (proof, page) = self
+                .log_page(chaincode, log, shown.unwrap_or(next), wanted)
+                .await?;
             self.is_of_chain(&page.block).await?;
             let begins_late = next == first && first > 0 && !after.includes_first(&proof);
-            if begins_late || proof.entries.is_empty() && next < page.length {
+            if shown.is_none() && (begins_late || proof.entries.is_empty() && next < page.length) {
                 return Err(
                     Unproven::OtherSubject("a part of a log without its beginning".to_owned()).into(),
                 );
             }
-            for entry in proof.log_entries() {
+            let (asked, block) = (next, page.block);
+            for entry in proof.log_entries().filter(|entry| entry.position >= asked) {
+                let end = entry.position;
                 match (
                     after.includes(&entry.provenance),
                     until.includes(&entry.provenance),
                 ) {
-                    (_, false) => return Ok((before, page.block)),
+                    (_, false) => return Ok(Surroundings { before, end, block }),
                     (true, true) => before = Some(entry),
                     (false, true) => each(entry)?,
                 }
-                next += 1;
+                next = end + 1;
             }
-            if next >= page.length {
-                self.check_not_behind(page.block.header.height)?;
-                return Ok((before, page.block));
+            if next >= page.length || next == asked {
+                self.check_not_behind(block.header.height)?;
+                let end = page.length;
+                return Ok(Surroundings { before, end, block });
             }
         }
     }

@@ -54,6 +54,16 @@ pub trait Source: Sync {
         search(self, chaincode, log, bound)
     }
 
+    /// If the source has only an excerpt of the ledger, returns where its first page of a log from `position` on begins,
+    /// or else its last one. `None` for a source that must prove every entry.
+    fn next_page(&self, _chaincode: &str, _log: &[u8], _position: u64) -> Option<u64> {
+        None
+    }
+
+    /// Tells a source that records pages for others which entries of a log they may see. Once it is called for a log,
+    /// they see no other entries of it.
+    fn disclose(&self, _chaincode: &str, _log: &[u8], _positions: &[u64]) {}
+
     /// Fetches the first `limit` entries of each log, in the order of the logs. A source may answer only for
     /// the first few logs, or for none.
     fn first_pages(

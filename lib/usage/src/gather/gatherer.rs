@@ -13,7 +13,7 @@ use crate::recording::exclusions::Excluded;
 use crate::recording::key::{Filter, Key, label_days};
 use crate::runs::life::Life;
 use e2l_ledger::LogEntry;
-use e2l_ledger::event::logs::Index;
+use e2l_ledger::event::logs::{Index, Owner};
 use e2l_ledger::proof::FinalHeader;
 use e2l_reader::{MemoryUse, Source, Unproven, VerifiedCache, Verifier, actor_of, actors_of};
 use futures::lock::Mutex;
@@ -61,6 +61,9 @@ pub enum Route {
     /// Only among those whose project label is doubtful, which are in no owner's log.
     Doubtful,
 }
+
+/// For each owner whose log several customers share, the ascending times that are not the reader's customer's.
+pub type ForeignTimes = BTreeMap<Owner, Vec<Interval>>;
 
 /// What was read for a [`Question`], before its filter is applied.
 pub(super) struct Read {
@@ -189,6 +192,7 @@ pub struct Gatherer<'a, S> {
     pub(super) listed_nano: i64,
     pub(super) excluded: Vec<Excluded>,
     pub(super) route: Route,
+    pub(super) foreign: ForeignTimes,
     /// Whether to look for the containers that a collector has been unable to confirm since before the period.
     pub(super) finds_unconfirmed: bool,
     /// The memory that the current question holds, counted against the read limit.
@@ -224,6 +228,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             listed_nano: i64::MAX,
             excluded: Vec::new(),
             route: Route::Indexes,
+            foreign: ForeignTimes::new(),
             finds_unconfirmed: true,
             memory: verifier.memory(),
             progress,
@@ -278,6 +283,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// questions with `recorded_by`.
     pub fn by(self, route: Route) -> Self {
         Self { route, ..self }
+    }
+
+    /// Makes [`Route::Owners`] pass over the events of other customers' times, and keep them out of a bill.
+    pub fn sharing(self, foreign: ForeignTimes) -> Self {
+        Self { foreign, ..self }
     }
 
     /// Returns the verifier through which the ledger is read.

@@ -6,13 +6,15 @@
 //! 2. It reads the [`histories`] of the containers that still lack events, skipping [`routine_events`].
 //! 3. It reads their collectors' reports into [`watches`].
 //!
-//! A bill for a project reads the log of its [`owners`] instead, and [`reports`] that name no container.
+//! A bill for a project reads the log of its [`owners`] instead, and [`reports`] that name no container. After a
+//! [`handover`], it reads only its own customer's part of that log.
 //!
 //! Indexes exist for services, projects, names and labels. [`lookup`], [`search`] and [`running`] answer the
 //! other questions: which containers and services have a name, and what runs now.
 
 pub mod daily_logs;
 pub mod gatherer;
+pub mod handover;
 pub mod histories;
 pub mod indexes;
 pub mod lookup;

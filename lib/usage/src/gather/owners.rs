@@ -6,11 +6,13 @@ use super::indexes::FILED_WITHIN;
 use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::interval::DAY;
+use crate::recording::key::Filter;
 use e2l_ledger::attributes::is_provisional;
+use e2l_ledger::event::logs::Owner;
 use e2l_ledger::event::{Event, EventError, EventKind, EventRef, Observation, Subject};
 use e2l_ledger::proof::ConfigVersion;
 use e2l_ledger::{Action, LogEntry};
-use e2l_reader::{BlockBound, ENTRY_BYTES, Source, Unproven, actor_of};
+use e2l_reader::{BlockBound, ENTRY_BYTES, Holes, Source, Surroundings, Unproven, actor_of};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +20,19 @@ use std::collections::{BTreeMap, BTreeSet};
 /// every day, its collector's clock may be a day ahead, and one day is spare.
 pub(super) fn range_start(since_nano: i64) -> i64 {
     since_nano.saturating_sub(3 * DAY)
+}
+
+/// Reads an entry of the log that says up to when an owner's log may lack containers.
+fn time_in(entry: LogEntry) -> Option<i64> {
+    Some(i64::from_be_bytes(entry.value.try_into().ok()?))
+}
+
+/// Returns the time after which a period can begin whose containers an owner's log has, given such an entry's time.
+fn complete_after(lacks_until: i64) -> i64 {
+    match lacks_until {
+        0 => i64::MIN,
+        until => until.saturating_add(FILED_WITHIN),
+    }
 }
 
 /// The entries of a range, sorted out.
@@ -49,16 +64,16 @@ impl Sorted {
     }
 }
 
-fn subject(entry: &LogEntry) -> Result<Subject<'_>, Unproven> {
+pub(super) fn subject(entry: &LogEntry) -> Result<Subject<'_>, Unproven> {
     named(entry).map_or_else(|| glance(entry).map(|event| event.subject), Ok)
 }
 
 /// Returns the container whose id an entry has in place of an event. Its history must then be read.
-fn named(entry: &LogEntry) -> Option<Subject<'_>> {
+pub(super) fn named(entry: &LogEntry) -> Option<Subject<'_>> {
     Subject::of(std::str::from_utf8(&entry.value).ok()?).filter(|id| matches!(id, Subject::Container(_)))
 }
 
-fn glance(entry: &LogEntry) -> Result<EventRef<'_>, Unproven> {
+pub(super) fn glance(entry: &LogEntry) -> Result<EventRef<'_>, Unproven> {
     Ok(EventRef::of(&entry.value).unwrap_or(Err(EventError::Missing("event")))?)
 }
 
@@ -108,7 +123,8 @@ impl Extent {
         };
         let first = first.map(|entry| Event::decode(&entry.value)).transpose()?;
         let is_described = first.as_ref().is_some_and(|Event { attributes, .. }| {
-            attributes.contains_key("image") && !is_provisional(|name| attributes.get(name).map(String::as_str))
+            attributes.contains_key("image")
+                && !is_provisional(|name| attributes.get(name).map(String::as_str))
         });
         Ok(
             match is_running_before || !counts_containers && first.is_some_and(is_started_again) {
@@ -133,16 +149,22 @@ impl<S: Source> Gatherer<'_, S> {
         let (actor, since) = (actor_of(recorded_by), question.period.from);
         let incomplete = self.last_entry(&owner.incomplete(actor), u64::MAX).await?;
         let opened = incomplete.as_ref().map(|entry| entry.provenance.height);
-        let lacks_until = incomplete.and_then(|entry| Some(i64::from_be_bytes(entry.value.try_into().ok()?)));
-        let Some(lacks_until) =
-            lacks_until.filter(|until| *until == 0 || *until < since.saturating_sub(FILED_WITHIN))
+        let Some(lacks_until) = incomplete
+            .and_then(time_in)
+            .filter(|until| complete_after(*until) < since)
         else {
             return Ok(None);
         };
-        let (before, entries) = self.range(&owner.log(actor), since).await?;
+        let (log, foreign) = (owner.log(actor), self.foreign.get(&owner));
+        let (before, entries) = match foreign {
+            Some(foreign) => self.own_side(&log, since, foreign).await?,
+            None => self.range(&log, since).await?,
+        };
         let mut heights = Vec::from_iter(before.iter().chain(&entries).map(|entry| entry.provenance.height));
         heights.extend(opened.filter(|_| heights.is_empty()));
-        if !self.is_kept_by_each_contract(&heights) {
+        // The entries that would show which contracts have appended may be another customer's.
+        let is_whole = foreign.is_none_or(Vec::is_empty);
+        if is_whole && !self.is_kept_by_each_contract(&heights) {
             self.memory.reset();
             return Ok(None);
         }
@@ -187,9 +209,35 @@ impl<S: Source> Gatherer<'_, S> {
             containers,
             watches: watches.buffered(AT_ONCE).try_collect().await?,
             found: PeriodContainers::within(question.period),
-            is_listed: before.is_none() && lacks_until == 0,
+            is_listed: is_whole && before.is_none() && lacks_until == 0,
             without_inventory: Vec::new(),
         }))
+    }
+
+    /// Returns for each filter the time after which its owner's log has all that `actor` records. Up to then, release
+    /// 0.1.0 has recorded its containers, or filed them.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn private_after(&self, actor: &str, filters: &[Filter]) -> Result<Vec<i64>, S::Error> {
+        let indexes = Vec::from_iter(filters.iter().filter_map(|filter| filter.lists()?.pop()));
+        let owners = indexes.iter().filter_map(|index| Owner::listed_in(*index));
+        let logs = Vec::from_iter(owners.map(|owner| owner.incomplete(actor)));
+        let short = self.verifier.short_logs(self.chaincode, &logs).await?;
+        let mut times = Vec::new();
+        for ((log, read), index) in logs.iter().zip(short).zip(indexes) {
+            let last = match read {
+                Some(mut read) => read.entries.pop(),
+                None => self.last_entry(log, u64::MAX).await?,
+            };
+            let lacks_until = match last {
+                Some(entry) => time_in(entry),
+                None => (self.last_entry(&index.log(actor), u64::MAX).await?)
+                    .map(|filed| filed.provenance.block_time_nano),
+            };
+            times.push(complete_after(lacks_until.unwrap_or(0)));
+        }
+        Ok(times)
     }
 
     /// Returns whether each events contract since the first of these ascending heights has appended at one of them. The
@@ -230,6 +278,16 @@ impl<S: Source> Gatherer<'_, S> {
         log: &[u8],
         since_nano: i64,
     ) -> Result<(Option<LogEntry>, Vec<LogEntry>), S::Error> {
+        let (around, entries) = self.range_with(log, since_nano, Holes::Refused).await?;
+        Ok((around.before, entries))
+    }
+
+    pub(super) async fn range_with(
+        &self,
+        log: &[u8],
+        since_nano: i64,
+        holes: Holes,
+    ) -> Result<(Surroundings, Vec<LogEntry>), S::Error> {
         let (until, mut entries) = (self.visible(), Vec::new());
         let after = BlockBound {
             time_nano: range_start(since_nano).saturating_sub(1).min(until.time_nano),
@@ -240,12 +298,12 @@ impl<S: Source> Gatherer<'_, S> {
             entries.push(entry);
             self.memory.charge(size)
         };
-        let (before, block) = self
+        let read = self
             .verifier
-            .log_between(self.chaincode, log, [after, until], keep)
-            .await?;
-        self.check_age(&block)?;
-        Ok((before, entries))
+            .log_between((self.chaincode, log), [after, until], holes, keep);
+        let around = read.await?;
+        self.check_age(&around.block)?;
+        Ok((around, entries))
     }
 
     /// Reads a log's last entry up to a height.
@@ -254,11 +312,11 @@ impl<S: Source> Gatherer<'_, S> {
             height: height.min(self.visible().height),
             ..self.visible()
         };
-        let (last, block) = self
+        let read = self
             .verifier
-            .log_between(self.chaincode, log, [until; 2], |_| Ok(()))
-            .await?;
-        self.check_age(&block)?;
-        Ok(last)
+            .log_between((self.chaincode, log), [until; 2], Holes::Refused, |_| Ok(()));
+        let around = read.await?;
+        self.check_age(&around.block)?;
+        Ok(around.before)
     }
 }

@@ -182,7 +182,7 @@ impl Filter {
     /// Returns the owner whose log has all of this filter's containers, if there is one.
     pub fn owner(&self) -> Option<Owner> {
         match self.lists()?[..] {
-            [Index::Project(name)] => Some(Owner::of_project(name)),
+            [index] => Owner::listed_in(index),
             _ => None,
         }
     }

@@ -110,3 +110,5 @@ mod tests {
         assert_eq!(CPU.judge(51.0), Verdict::Missed);
     }
 }
+/// The CPU time of an import or a month-end, as a multiple of that of the month's usage.
+pub const MONTH_END: Bar = Bar::at_most(5.0, 2.5);

@@ -76,6 +76,7 @@ impl Stage {
             format: Format::Table,
             timeout: Duration::from_secs(5),
             checkpoint: None,
+            customers: None,
             read_limit: u64::MAX,
             allowed: Vec::new(),
         };
@@ -163,6 +164,27 @@ impl Stage {
             &file,
         )?;
         Ok(Daemon::start(spec)?)
+    }
+
+    /// Has the first collector replay a file of `docker events`, and waits until all is final.
+    ///
+    /// # Errors
+    /// The collector cannot be started, or fails.
+    pub async fn replay(&self, file: &Path) -> CliResult<()> {
+        let source = format!("replay:{}", file.display());
+        let spec = DaemonSpec {
+            arguments: ["--source", &source, "--exit-when-done"]
+                .map(str::to_owned)
+                .into(),
+            ..self.collector_spec(0)
+        };
+        match Daemon::start(spec)?.ended().await {
+            Ok(status) if status.success() => Ok(()),
+            _ => Err(CliError::refused(
+                "the replay has failed",
+                "run it again with --keep DIR, and see DIR/logs",
+            )),
+        }
     }
 
     /// Suspends the peers until the result is dropped, so that their work does not disturb a measurement.

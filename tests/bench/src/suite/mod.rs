@@ -51,7 +51,10 @@ pub struct SuiteArgs {
     /// Events on the ledger before it is read, and that a peer misses [default: 1000000; quick: 2000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(10..))]
     pub events: Option<u64>,
-    /// Keep the network of the part `month` in this directory. What is there from an earlier run is completed
+    /// Customers of the month-end, with 50 containers each [default: 1000; quick: 5]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000))]
+    pub customers: Option<u32>,
+    /// Keep the network of the part `month` in this directory, and that of `customers` below it. An earlier month is completed
     #[arg(long, value_name = "DIR")]
     pub keep: Option<PathBuf>,
     /// Also a long run of so many events, to see whether it slows down
@@ -74,6 +77,8 @@ pub enum Part {
     Reads,
     /// What `e2l usage` takes for a month.
     Month,
+    /// The import of customers, and their month-end.
+    Customers,
     /// Catching up and starting, with a new container in each event.
     Restart,
     /// Leaders that are killed.
@@ -91,6 +96,7 @@ struct Sizes {
     /// Between two events of one connected collector.
     interval: Duration,
     events: u64,
+    customers: u32,
     reads: u64,
     rates: &'static [u32],
 }
@@ -105,6 +111,7 @@ impl SuiteArgs {
             connected: self.connected.unwrap_or(if self.quick { 30 } else { 1000 }),
             interval: Duration::from_secs(pick(2, 10)),
             events: self.events.unwrap_or(pick(2000, 1_000_000)),
+            customers: self.customers.unwrap_or(if self.quick { 5 } else { 1000 }),
             reads: pick(20, 500),
             rates: if self.quick { &[20, 200] } else { &[20, 200, 5000] },
         }
@@ -163,6 +170,7 @@ impl Suite<'_> {
             Part::Connected => self.connected().await,
             Part::Reads => self.reads().await,
             Part::Month => self.month().await,
+            Part::Customers => self.customers().await,
             Part::Restart => self.restart().await,
             Part::Failover => self.failover().await,
             Part::Sustained => self.sustained().await,

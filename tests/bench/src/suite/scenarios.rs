@@ -5,6 +5,7 @@ use crate::format::bars;
 use crate::format::figures::{figure, grouped, megabytes};
 use crate::format::markdown::Row;
 use crate::scenarios::connections::{ConnectionsReport, connections};
+use crate::scenarios::customers::{CustomersReport, customers};
 use crate::scenarios::failover::{FailoverReport, failover};
 use crate::scenarios::idle::{IdleReport, idle};
 use crate::scenarios::month::{self, MonthReport, Reading, month};
@@ -170,6 +171,42 @@ impl Suite<'_> {
         self.show(format!("{of}: issued"), took(bill.issue));
         let file = format!("{}, file of {} MB", took(bill.verify), megabytes(bill.file_bytes));
         self.show(format!("{of}: verified with no peer"), file);
+        Ok(())
+    }
+
+    pub(super) async fn customers(&mut self) -> CliResult<()> {
+        let (count, kept) = (
+            self.sizes.customers,
+            self.args.keep.as_ref().map(|keep| keep.join("customers")),
+        );
+        let stage = Stage::with_collectors(1, kept.as_deref());
+        let measured = self
+            .scenario("customers", stage, async |stage| customers(stage, count).await)
+            .await?;
+        let Some(report): Option<CustomersReport> = measured else {
+            return Ok(());
+        };
+        let all = format!("{} customers", grouped(u64::from(count)));
+        for (what, reading) in [
+            ("usage", report.usage),
+            ("import", report.import),
+            ("review", report.review),
+            ("month-end", report.month_end),
+        ] {
+            self.show(
+                format!("{all}: {what}"),
+                format!("{}, {} s of CPU", took(reading), figure(reading.cpu_seconds)),
+            );
+        }
+        for (what, reading) in [("import", report.import), ("month-end", report.month_end)] {
+            let ratio = reading.cpu_seconds / report.usage.cpu_seconds.max(0.01);
+            self.rows.push(Row::judged(
+                format!("{all}: CPU of the {what}, over that of usage"),
+                ratio,
+                "",
+                bars::MONTH_END,
+            ));
+        }
         Ok(())
     }
 

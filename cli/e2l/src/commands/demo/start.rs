@@ -76,6 +76,7 @@ pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Setti
         format: global.format(&around)?,
         timeout: Duration::from_secs(5),
         checkpoint: None,
+        customers: None,
         read_limit: global.read_limit(&around)?,
         allowed: Vec::new(),
     })

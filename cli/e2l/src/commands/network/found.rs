@@ -15,6 +15,7 @@ use crate::contracts::genesis::find_components;
 use crate::error::{CliError, CliResult};
 use crate::output::{quoted, sanitise, shell_quote, stamp, wrapped};
 use crate::say;
+use crate::values::overrides::Override;
 use crate::values::peer_address::peer_address;
 use e2l_devnet::{ActorFile, DevnetError, NEW_ACTOR_FILE, NetworkDir, read_genesis, write_json};
 use e2l_identity::{ActorPlan, Identity, install_genesis, unix_now};
@@ -147,7 +148,7 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
 ///
 /// # Errors
 /// The actors' files or the terms do not make a network.
-pub fn assemble(args: &AssembleArgs) -> CliResult<()> {
+pub fn assemble(args: &AssembleArgs, allowed: &[Override]) -> CliResult<()> {
     let (own, home) = own_actor(&args.dir)?;
     if NetworkDir::exists(&args.dir) {
         return Err(CliError::usage(
@@ -172,7 +173,7 @@ pub fn assemble(args: &AssembleArgs) -> CliResult<()> {
         }
     }
     let actors = Vec::from_iter(founders.values().map(|file| file.actor.clone()));
-    check_together(&actors, &args.dir)?;
+    check_together(&actors, &args.dir, allowed.contains(&Override::SoleFounder))?;
     let voters = actors.iter().filter(|actor| actor.votes).count();
     let prepared = founders
         .values()
@@ -330,16 +331,20 @@ fn check_founder(file: &ActorFile, own: &ActorFile) -> Result<(), (String, Strin
     Ok(())
 }
 
-/// Checks that there are at least two founders, that at least one votes, and that no two peers share an
+/// Checks that there are at least two founders unless one `may_be_alone`, that at least one votes, and that no two peers share an
 /// address. A sole founder could forge a second ledger that verifies against the same genesis.
-fn check_together(actors: &[e2l_ledger::governance::NewActor], directory: &Path) -> CliResult<()> {
-    if actors.len() < 2 {
+fn check_together(
+    actors: &[e2l_ledger::governance::NewActor],
+    directory: &Path,
+    may_be_alone: bool,
+) -> CliResult<()> {
+    if actors.len() < 2 && !may_be_alone {
         let next = format!(
-            "put the other founders' ACTOR{ACTOR_FILE} into {}",
+            "put the other founders' ACTOR{ACTOR_FILE} into {}. If all your customers have accounts, add --allow sole-founder",
             directory.display()
         );
         return Err(CliError::usage(
-            "you would found the network alone, and nobody could trust it",
+            "you would found the network alone, so only you would vouch for its bills",
             next,
         ));
     }

@@ -1,7 +1,10 @@
 //! `e2l peer backup`. A backup has the layout of a peer's directory, and is created atomically.
 
+use crate::commands::billing::accounts;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
+use e2l_billing::Record;
+use e2l_devnet::Profile;
 use futures::TryStreamExt;
 use std::fs::File;
 use std::io::{self, Write};
@@ -53,6 +56,9 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
         names.push(piece.path);
         names.dedup();
     }
+    // After the ledger, so that the copy has all details that the ledger names.
+    let customers = session.customers()?;
+    let has_customers = customers.copy_to(&root.join(Profile::CUSTOMERS))?;
     for name in names.iter().map(String::as_str).chain(DIRECTORIES) {
         File::open(root.join(name))
             .and_then(|file| file.sync_all())
@@ -64,11 +70,38 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
         .and_then(|parent| parent.sync_all())
         .map_err(failed)?;
     let megabytes = bytes as f64 / 1e6;
+    if !has_customers && needs_customers(session).await {
+        return Err(CliError::refused(
+            format!(
+                "{} has the ledger, but NOT your customers' details: there is no {}",
+                directory.display(),
+                customers.path().display()
+            ),
+            "back up with the profile that runs `e2l customer`, or name that file with E2L_CUSTOMERS",
+        ));
+    }
     Ok(writeln!(
         io::stdout(),
-        "{}: the ledger up to height {height}, {megabytes:.1} MB",
-        directory.display()
+        "{}: the ledger up to height {height}, {megabytes:.1} MB{}",
+        directory.display(),
+        if has_customers {
+            ", and your customers' details"
+        } else {
+            ""
+        }
     )?)
+}
+
+/// Returns whether the ledger names personal details of the actor's customers, as far as it can be read.
+async fn needs_customers(session: &Session) -> bool {
+    let has_details = |record: &Record| {
+        record
+            .changes(u32::MAX)
+            .iter()
+            .any(|(change, _)| change.details.is_some())
+    };
+    let accounts = accounts::read(session, session.actor()).await;
+    accounts.is_ok_and(|accounts| accounts.records.values().any(has_details))
 }
 
 /// Returns whether a backup may contain a file at this path. The check keeps a peer from writing outside the

@@ -1,11 +1,11 @@
 //! Reads another system's bill, as spreadsheets and cloud providers write it. If a file is ambiguous, the
 //! error names the option that decides.
 
-mod csv;
 mod numbers;
 mod parquet;
 
 use crate::error::{CliError, CliResult};
+use crate::files::csv::{self, UNPACKED_BYTES};
 use crate::output::{parse_moment, quoted};
 use crate::unix_now_nano;
 use e2l_billing::{Bill, BilledRow, Precision};
@@ -27,9 +27,6 @@ const COLUMNS: [(&str, &str); 8] = [
 ];
 /// Cell texts that mean "no value", in lower case.
 const EMPTY: [&str; 8] = ["", "null", "none", "nan", "n/a", "#n/a", "-", "\\n"];
-/// A compressed bill may unpack to this many bytes, or to [`MOST_PACKED`] times its size if that is more.
-const UNPACKED_BYTES: usize = 256 << 20;
-const MOST_PACKED: usize = 200;
 
 /// Options that describe the format of another system's bill.
 #[derive(Debug, Clone, Default, clap::Args)]

@@ -4,33 +4,66 @@ use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
-use e2l_billing::StatementFile;
 use e2l_billing::focus::{self, Status};
+use e2l_billing::{Details, StatementFile};
 use e2l_client::LedgerClient;
 use e2l_ledger::event::logs::Recording;
 use e2l_query::{CheckedStatement, Reader};
-use e2l_reader::{RecordingSource, Verifier};
+use e2l_reader::{RecordingSource, SharedPages, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+
+/// The source of a [`FileReader`].
+pub(super) type FileSource = RecordingSource<SharedPages<LedgerClient>>;
+
+/// The beginnings of the names of the logs that the bills of many customers read.
+const SHARED_LOGS: [&[u8]; 4] = [b"plan/", b"reports/", b"heartbeats/", b"collectors/"];
 
 /// Reads from peers, and keeps every proof for a statement's file. It knows only the genesis at first, like
 /// the person who will verify that file.
 pub(super) struct FileReader<'a> {
-    verifier: Verifier<RecordingSource<LedgerClient>>,
+    verifier: Verifier<FileSource>,
+    shared: SharedPages<LedgerClient>,
     session: &'a Session,
 }
 
 impl<'a> FileReader<'a> {
     pub fn new(session: &'a Session) -> CliResult<Self> {
-        let verifier = Verifier::new(
-            RecordingSource::new(session.client().clone()),
-            session.fresh_anchor(),
-        );
+        let is_shared = |log: &[u8]| SHARED_LOGS.iter().any(|start| log.starts_with(start));
+        let shared = SharedPages::new(session.client().clone(), is_shared);
+        let verifier = Verifier::new(RecordingSource::new(shared.clone()), session.fresh_anchor());
         let verifier = session.since_checkpoint(verifier)?;
-        Ok(Self { verifier, session })
+        Ok(Self {
+            verifier,
+            shared,
+            session,
+        })
     }
 
-    pub fn reader(&self) -> Reader<'_, RecordingSource<LedgerClient>> {
+    /// Returns a reader for another file. Both get the same pages of the logs that all bills read.
+    pub fn another(&self) -> Self {
+        Self {
+            verifier: self.verifier.of(RecordingSource::new(self.shared.clone())),
+            shared: self.shared.clone(),
+            session: self.session,
+        }
+    }
+
+    /// Bundles a statement that this reader has checked with its proofs, and with an account's buyer.
+    pub async fn file(&self, checked: &CheckedStatement) -> CliResult<StatementFile> {
+        let mut file = self.reader().file(checked).await?;
+        if let Some(digest) = checked
+            .statement
+            .account
+            .as_ref()
+            .and_then(|account| account.details.as_ref())
+        {
+            file.buyer = self.session.customers()?.get(digest)?;
+        }
+        Ok(file)
+    }
+
+    pub fn reader(&self) -> Reader<'_, FileSource> {
         Reader {
             verifier: &self.verifier,
             cache: None,
@@ -39,11 +72,16 @@ impl<'a> FileReader<'a> {
         }
     }
 
-    /// Warns if a file with the proofs that were read so far says something about other customers.
-    pub fn warn_unless_private(&self) {
+    /// Returns whether a file with the proofs that were read so far says nothing about other customers.
+    pub fn is_private(&self) -> bool {
         let is_of_collector =
             |log: &[u8]| matches!(Recording::of_log(log), Some(Recording::Collector { .. }));
-        if self.verifier.source().has_read(is_of_collector) {
+        !self.verifier.source().has_read(is_of_collector)
+    }
+
+    /// Warns unless the file [is private](Self::is_private).
+    pub fn warn_unless_private(&self) {
+        if !self.is_private() {
             self.session.warn(
                 "this file is not private: it has the hosts' addresses and engine ids, and the ids and start times of other \
                  containers on them. In a private one, each selector names a project, and neither the events contract nor a \
@@ -100,9 +138,9 @@ impl OutFile {
             record, statement, ..
         } = checked;
         let (path, bytes) = match self {
-            Self::Json(path) => (path, write_json(&source.reader().file(checked).await?, path)?),
+            Self::Json(path) => (path, write_json(&source.file(checked).await?, path)?),
             Self::Html(path) => {
-                let html = checked.to_html(&source.reader().file(checked).await?);
+                let html = checked.to_html(&source.file(checked).await?);
                 replace_file(path, html.as_bytes())?;
                 (path, html.len())
             }
@@ -118,6 +156,16 @@ impl OutFile {
                 return Ok(format!("the statement is in {}", path.display()));
             }
         };
+        if let Some(digest) = statement
+            .account
+            .as_ref()
+            .and_then(|account| account.details.as_ref())
+            && source.session.customers()?.get::<Details>(digest)?.is_none()
+        {
+            source
+                .session
+                .warn("it names no buyer: the customer was erased, or is not in your customers' file");
+        }
         Ok(format!(
             "{} has the statement with its proofs, {} KB: `e2l verify` checks it",
             path.display(),

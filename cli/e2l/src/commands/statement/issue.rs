@@ -1,34 +1,39 @@
 //! `e2l statement draft` and `issue`.
 
 use super::file::{FileReader, OutFile};
-use super::{readiness, show, verdict};
-use crate::commands::billing::{EndArgs, TariffArgs, caller, only, send_message};
+use super::{month_end, readiness, show, verdict};
+use crate::commands::billing::{EndArgs, TariffArgs, caller, live_reader, only, send_message};
 use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
 use e2l_billing::contract::{Extra, TariffAction, logs};
-use e2l_billing::{Draft, Pricing};
+use e2l_billing::{Draft, Pricing, TariffName};
 use e2l_query::{CheckedStatement, ReasonKind};
 use e2l_reader::Unproven;
+use std::path::PathBuf;
 
 /// Arguments of `e2l statement draft` and `issue`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DraftArgs {
     #[command(flatten)]
     tariff: TariffArgs,
-    /// Select the tariff by its customer instead
-    #[arg(long, value_name = "ACTOR", conflicts_with_all = ["tariff", "tariff_option"])]
+    /// Select an account by its handle, or a tariff by the actor who pays
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["tariff", "tariff_option"])]
     customer: Option<String>,
+    /// All your accounts and tariffs [default: --month last]. Issuing can be repeated, and exits with 1 if a bill is not
+    /// ready
+    #[arg(long, conflicts_with_all = ["tariff", "tariff_option", "customer", "add"])]
+    all: bool,
     #[command(flatten)]
     end: EndArgs,
     /// Add an amount before taxes that is not computed from the ledger, such as `Credit=-5.00`; repeatable
     #[arg(long, value_name = "TEXT=AMOUNT", value_parser = extra)]
     add: Vec<Extra>,
     /// Write the statement to a file: .html (a bill with proofs), .json (data with proofs) or .csv (FOCUS
-    /// 1.4)
+    /// 1.4). With --all, the directory for the bills and journal.csv
     #[arg(long, value_name = "FILE")]
-    out: Option<OutFile>,
+    out: Option<PathBuf>,
 }
 
 fn extra(text: &str) -> Result<Extra, String> {
@@ -54,8 +59,17 @@ pub(super) enum Purpose {
 }
 
 pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose) -> CliResult<()> {
+    if args.all {
+        return month_end::run(session, &args.end.or_last_month(), args.out.as_deref(), purpose).await;
+    }
+    let out = args
+        .out
+        .as_ref()
+        .map(|path| path.to_string_lossy().parse::<OutFile>())
+        .transpose();
+    let out = out.map_err(|why| CliError::usage("--out names no file that can be written", why))?;
     let name = match &args.customer {
-        Some(customer) => only(session, Some(customer)).await?,
+        Some(customer) => of_customer(session, customer).await?,
         None => args.tariff.find(session).await?,
     };
     if purpose == Purpose::Issue && name.issuer != caller(session) {
@@ -69,19 +83,25 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     let draft = Draft::new(&record, args.end.of(&record)?, args.add.clone());
     let draft = source.reader().draft(record, &draft).await?;
     let pricing = Pricing::of(&draft.evidence);
-    readiness::check(session, &draft, &pricing, purpose == Purpose::Issue).await?;
+    readiness::check(
+        session,
+        (&draft, &pricing),
+        source.is_private(),
+        purpose == Purpose::Issue,
+    )
+    .await?;
     check_statement(session, &name, &pricing).await?;
     drop(pricing);
     // Write the file before issuing too, so that nothing is issued if the file cannot be written.
-    let mut written = write(args, &source, &draft).await?;
-    if args.out.as_ref().is_some_and(OutFile::has_proofs) {
+    let mut written = write(out.as_ref(), &source, &draft).await?;
+    if out.as_ref().is_some_and(OutFile::has_proofs) {
         source.warn_unless_private();
     }
     let checked = match purpose {
         Purpose::Draft => draft,
         Purpose::Issue => {
-            let (source, issued) = issue(session, source, draft, args.out.is_some()).await?;
-            written = write(args, &source, &issued).await?;
+            let (source, issued) = issue(session, source, draft, out.is_some()).await?;
+            written = write(out.as_ref(), &source, &issued).await?;
             issued
         }
     };
@@ -104,13 +124,26 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     printed
 }
 
+/// Returns the caller's account with this handle, or else its only tariff with this actor.
+async fn of_customer(session: &Session, customer: &str) -> CliResult<TariffName> {
+    let name = TariffName {
+        issuer: caller(session),
+        name: customer.to_owned(),
+    };
+    let tariff = only(session, Some(customer)).await;
+    match live_reader(session)?.of(&name).summary().await {
+        Ok(Some(summary)) if summary.account.is_some() => Ok(name),
+        _ => tariff,
+    }
+}
+
 /// Writes the file that `--out` names, if any. Returns a message for the user.
 async fn write(
-    args: &DraftArgs,
+    out: Option<&OutFile>,
     source: &FileReader<'_>,
     checked: &CheckedStatement,
 ) -> CliResult<Option<String>> {
-    match &args.out {
+    match out {
         Some(out) => out.write(source, checked).await.map(Some),
         None => Ok(None),
     }
@@ -130,7 +163,7 @@ async fn issue<'a>(
         statement,
         ..
     } = draft;
-    let name = record.name;
+    let (is_account, name) = (record.is_account(), record.name);
     let issued = statement
         .issued()
         .ok_or_else(|| CliError::usage("the statement bills no time", "name a later end with --until"))?;
@@ -139,8 +172,9 @@ async fn issue<'a>(
         .block
         .header
         .height;
-    // The draft's proofs show the ledger up to the block before the issue, unless other blocks came between.
-    let is_current = height == statement.height + 1;
+    // The draft's proofs show the ledger up to the block before the issue, unless other blocks came between. An
+    // account's plans must be proven at the issue.
+    let is_current = height == statement.height + 1 && !is_account;
     match is_current {
         true => source
             .reader()

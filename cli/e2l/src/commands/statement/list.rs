@@ -1,6 +1,6 @@
 //! `e2l statement list`.
 
-use crate::commands::billing::{ScopeArgs, calendar, live_reader, tariff_names, unagreed};
+use crate::commands::billing::{ScopeArgs, accounts, calendar, live_reader, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, stamp};
 use crate::session::Session;
@@ -16,12 +16,21 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
         Column::new("STATE SINCE (UTC)").optional(1),
     ]);
     let mut items: Vec<Value> = Vec::new();
+    let mut records = Vec::new();
     for name in tariff_names(session, scope).await? {
-        if unagreed(session, &name).await?.is_some() {
-            continue;
+        if unagreed(session, &name).await?.is_none() {
+            records.push(live_reader(session)?.of(&name).record().await?);
         }
-        let record = live_reader(session)?.of(&name).record().await?;
-        let calendar = calendar(&record);
+    }
+    for issuer in session
+        .actors()
+        .iter()
+        .filter(|actor| scope.all || *actor == session.actor())
+    {
+        records.extend(accounts::read(session, issuer).await?.records.into_values());
+    }
+    for record in records {
+        let (name, calendar) = (&record.name, calendar(&record));
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;

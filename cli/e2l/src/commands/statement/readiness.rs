@@ -7,9 +7,33 @@ use crate::output::{quoted, sanitise};
 use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::overrides::Override;
-use e2l_billing::{Pricing, Statement, Succession, UnconfirmedRuns};
+use e2l_billing::{Details, Pricing, Record, Recordings, Statement, Succession, UnconfirmedRuns};
+use e2l_customers::CustomerFile;
 use e2l_query::CheckedStatement;
 use e2l_reader::rfc3339;
+
+/// Something about a draft that a person should know.
+pub struct Concern {
+    /// A few words for its kind.
+    pub kind: &'static str,
+    /// What it is.
+    pub text: String,
+    /// What it is worth before tax, if that is known.
+    pub worth: Option<String>,
+    /// What to do, if it keeps the statement from being issued.
+    pub next: Option<String>,
+}
+
+impl Concern {
+    pub fn new(kind: &'static str, text: String, next: Option<&str>) -> Self {
+        Self {
+            kind,
+            text,
+            worth: None,
+            next: next.map(str::to_owned),
+        }
+    }
+}
 
 /// Checks that a draft, which `pricing` yields, is ready to be issued. Unless `is_issued` is set, it only warns.
 ///
@@ -17,76 +41,143 @@ use e2l_reader::rfc3339;
 /// The draft is not ready, or no peer answers.
 pub async fn check(
     session: &Session,
-    draft: &CheckedStatement,
-    pricing: &Pricing<'_>,
+    (draft, pricing): (&CheckedStatement, &Pricing<'_>),
+    is_private: bool,
     is_issued: bool,
 ) -> CliResult<()> {
-    let CheckedStatement {
-        record,
-        statement,
-        evidence,
-        ..
-    } = draft;
-    if is_issued {
-        check_reported(statement, pricing)?;
-        check_excluded(session, draft)?;
-    }
-    let refuse = |what: String, next: String| match is_issued {
-        true => Err(CliError::refused(
-            format!("{} is not issued: {what}", statement.name()),
-            next,
-        )),
-        false => {
-            session.warn(&format!("it cannot be issued like this: {what}"));
-            Ok(())
-        }
-    };
-    if let Some(Succession {
-        role,
-        before,
-        after,
-        from,
-    }) = pricing.succession()
-    {
-        refuse(
-            format!(
-                "its {role} changes from {} to {} on {from}",
-                sanitise(&before.name),
-                sanitise(&after.name)
-            ),
-            format!("issue one statement with --until {from}, and then the next"),
-        )?;
-    }
-    for (correction, buyer) in pricing.corrections_of_other_buyers() {
-        session.warn(&format!(
-            "the correction of statement {}, {} {}, is for the time of another buyer, {}: offset it with --add, and settle it with them",
-            correction.statement, correction.amount, statement.currency, sanitise(&buyer.name)
-        ));
-    }
+    let (live, name) = (live_reader(session)?, draft.statement.name());
     // These pages prove nothing that the statement says, so they stay out of its file.
-    let with_quiet = live_reader(session)?
-        .of(&record.name)
-        .with_quiet(record, evidence)
+    let with_quiet = live
+        .of(&draft.record.name)
+        .with_quiet(&draft.record, &draft.evidence)
         .await?;
-    if let Some(runs) = pricing.unconfirmed(statement, with_quiet.as_ref()) {
-        let what = unconfirmed_in_words(&runs, statement);
-        match runs.are_awaited && !session.allows(Override::Outage) {
-            true => refuse(
-                what,
-                "`e2l status collectors` shows why. Once the runs are confirmed, the statement bills them in full. \
-                 To give that amount up, add --allow outage"
-                    .to_owned(),
-            )?,
-            false => session.warn(&what),
+    let draft = Unissued {
+        record: &draft.record,
+        statement: &draft.statement,
+        pricing,
+        with_quiet: with_quiet.as_ref(),
+        is_private,
+    };
+    for Concern { text, next, .. } in draft.concerns(session, &session.customers()?)? {
+        match next {
+            Some(next) if is_issued => {
+                return Err(CliError::refused(format!("{name} is not issued: {text}"), next));
+            }
+            Some(_) => session.warn(&format!("it cannot be issued like this: {text}")),
+            None => session.warn(&text),
         }
-    }
-    if let Some(version) = record.unagreed_taxes() {
-        session.warn(&format!(
-            "version {} has other taxes from {} on, and waits for {}'s agreement; this statement has the agreed ones",
-            version.version, version.from, statement.customer
-        ));
     }
     Ok(())
+}
+
+/// A statement that is about to be issued.
+pub struct Unissued<'a> {
+    pub record: &'a Record,
+    pub statement: &'a Statement,
+    pub pricing: &'a Pricing<'a>,
+    /// The result of [`e2l_billing::Fetcher::with_quiet`].
+    pub with_quiet: Option<&'a Recordings>,
+    /// Whether its bill says nothing about other customers.
+    pub is_private: bool,
+}
+
+impl Unissued<'_> {
+    /// Returns all that speaks against issuing it.
+    ///
+    /// # Errors
+    /// The customers' file cannot be read.
+    pub fn concerns(&self, session: &Session, customers: &CustomerFile) -> CliResult<Vec<Concern>> {
+        let Self {
+            record,
+            statement,
+            pricing,
+            ..
+        } = self;
+        let mut all = Vec::from_iter(self.unreported().into_iter().chain(self.unexcluded(session)));
+        if let Some(Succession {
+            role,
+            before,
+            after,
+            from,
+        }) = pricing.succession()
+        {
+            let [before, after] = [before, after].map(|party| sanitise(&party.name));
+            let text = format!("its {role} changes from {before} to {after} on {from}");
+            let next = format!("issue one statement with --until {from}, and then the next");
+            all.push(Concern::new("two parties", text, Some(&next)));
+        }
+        for (correction, buyer) in pricing.corrections_of_other_buyers() {
+            let text = format!(
+                "the correction of statement {}, {} {}, is for the time of another buyer, {}: offset it with --add, and settle it with them",
+                correction.statement,
+                correction.amount,
+                statement.currency,
+                sanitise(&buyer.name)
+            );
+            all.push(Concern::new("two parties", text, None));
+        }
+        if let Some(runs) = pricing.unconfirmed(statement, self.with_quiet) {
+            let next = "`e2l status collectors` shows why. Once the runs are confirmed, the statement bills them in full. \
+                        To give that amount up, add --allow outage";
+            let next = (runs.are_awaited && !session.allows(Override::Outage)).then_some(next);
+            all.push(Concern {
+                worth: Some(runs.amount.clone()),
+                ..Concern::new("unconfirmed runs", unconfirmed_in_words(&runs, statement), next)
+            });
+        }
+        if let Some(version) = record.unagreed_taxes() {
+            let text = format!(
+                "version {} has other taxes from {} on, and waits for {}'s agreement; this statement has the agreed ones",
+                version.version, version.from, statement.customer
+            );
+            all.push(Concern::new("unagreed taxes", text, None));
+        }
+        if let Some(account) = &statement.account {
+            if let Some(digest) = &account.details
+                && customers.get::<Details>(digest)?.is_none()
+            {
+                let text = format!("the customer's details are not in {}", customers.path().display());
+                let next = "name the right file with E2L_CUSTOMERS, restore it, or give the details again with `e2l customer change`";
+                all.push(Concern::new(
+                    "no buyer",
+                    text,
+                    (!customers.is_erased(&statement.customer)?).then_some(next),
+                ));
+            }
+            if !self.is_private && !session.allows(Override::Disclosure) {
+                let text = "its bill would show other customers' containers, because its owner's log may lack some of its own";
+                let next = "upgrade the events contract and all collectors. To issue it anyway, add --allow disclosure";
+                all.push(Concern::new("not private", text.to_owned(), Some(next)));
+            }
+        }
+        Ok(all)
+    }
+
+    /// Finds the collectors and witnesses that must still report up to the end of the period.
+    fn unreported(&self) -> Option<Concern> {
+        let statement = self.statement;
+        let awaited = self.pricing.awaited(statement, unix_now_nano());
+        let text = format!(
+            "it ends at {}, and {} has not reported so far",
+            quoted(statement.time_in_words(&statement.until)),
+            awaited.join(", ")
+        );
+        let next = "wait for its next heartbeat, or omit --month and --until to bill what is reported. \
+                    If the collector is gone for good, try again a day after that end";
+        (!awaited.is_empty()).then(|| Concern::new("not reported", text, Some(next)))
+    }
+
+    /// Finds the issuer's own exclusions that the statement ignores, unless `--allow unexcluded` is given.
+    fn unexcluded(&self, session: &Session) -> Option<Concern> {
+        let unapplied = self.record.unapplied_exclusions(session.actor(), self.statement);
+        let events = Vec::from_iter(unapplied.iter().map(ToString::to_string)).join(" and ");
+        let text = format!(
+            "NOT EXCLUDED: this statement counts the events of {events}, which you have asked to exclude"
+        );
+        let next = "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow unexcluded";
+        (!unapplied.is_empty() && !session.allows(Override::Unexcluded))
+            .then(|| Concern::new("not excluded", text, Some(next)))
+    }
 }
 
 fn unconfirmed_in_words(runs: &UnconfirmedRuns, statement: &Statement) -> String {
@@ -99,41 +190,4 @@ fn unconfirmed_in_words(runs: &UnconfirmedRuns, statement: &Statement) -> String
         quoted(statement.time_in_words(&rfc3339(runs.since))),
         some_of(runs.containers.values())
     )
-}
-
-/// Checks that all collectors and witnesses for which the statement must wait have reported up to the end of
-/// its period.
-fn check_reported(statement: &Statement, pricing: &Pricing<'_>) -> CliResult<()> {
-    let awaited = pricing.awaited(statement, unix_now_nano());
-    if awaited.is_empty() {
-        return Ok(());
-    }
-    Err(CliError::refused(
-        format!(
-            "{}/{} cannot be issued up to {}: {} has not reported so far",
-            statement.issuer,
-            statement.tariff,
-            quoted(statement.time_in_words(&statement.until)),
-            awaited.join(", ")
-        ),
-        "wait for its next heartbeat, or omit --month and --until to bill what is reported. \
-         If the collector is gone for good, try again a day after that end",
-    ))
-}
-
-/// Refuses a statement that ignores the issuer's own exclusions, unless `--allow unexcluded` is given.
-fn check_excluded(session: &Session, draft: &CheckedStatement) -> CliResult<()> {
-    let unapplied = draft
-        .record
-        .unapplied_exclusions(session.actor(), &draft.statement);
-    if unapplied.is_empty() || session.allows(Override::Unexcluded) {
-        return Ok(());
-    }
-    let events = Vec::from_iter(unapplied.iter().map(ToString::to_string)).join(" and ");
-    Err(CliError::refused(
-        format!(
-            "NOT EXCLUDED: this statement counts the events of {events}, which you have asked to exclude; nothing was sent"
-        ),
-        "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow unexcluded",
-    ))
 }

@@ -8,7 +8,7 @@ use crate::output::{
     span, stamp, whole_stamp,
 };
 use crate::session::Session;
-use e2l_billing::{RunPart, Statement, deed_in_words, shortened};
+use e2l_billing::{RunPart, Statement, shortened};
 use e2l_query::CheckedStatement;
 use e2l_reader::rfc3339;
 use e2l_usage::{EventRef, Meter};
@@ -52,7 +52,7 @@ pub fn statement(session: &Session, checked: &CheckedStatement) -> CliResult<()>
             "{} UTC  {} {}",
             whole_stamp(said.time_nano),
             said.by.actor,
-            deed_in_words(&said.deed)
+            said.in_words()
         );
         writeln!(out, "{}", terminal.wrap(&sanitise(&line), "  "))?;
     }

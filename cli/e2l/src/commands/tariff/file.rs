@@ -1,5 +1,6 @@
 //! Reads a tariff's TOML file.
 
+use crate::output::sanitise;
 use e2l_billing::contract::Tariff;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
@@ -30,6 +31,12 @@ pub(super) fn parse(text: &str) -> Result<Tariff, String> {
         let line = text.get(..place).unwrap_or_default().matches('\n').count() + 1;
         format!("line {line}: {}", error.message())
     })
+}
+
+/// Writes a version as a tariff file, for a terminal.
+pub(super) fn text_of(tariff: &Tariff) -> String {
+    let text = toml::to_string(tariff).unwrap_or_default();
+    Vec::from_iter(text.lines().map(sanitise)).join("\n")
 }
 
 fn quote_exact_fields(table: &mut DeTable<'_>) {

@@ -138,7 +138,7 @@ fn by_tier(
     let nothing = vec![whole(0); priced.tiers.len()];
     let (mut least, mut most, mut above_hosts) = (nothing.clone(), nothing, whole(0));
     for (month, time) in scope.terms.months(scope.time) {
-        let earlier = Interval::new(month.from.max(scope.since), time.from);
+        let earlier = Interval::new(scope.terms.allowance_time(month).from.max(scope.since), time.from);
         let before = used(
             VersionScope {
                 time: earlier,
@@ -148,11 +148,18 @@ fn by_tier(
             book,
         );
         let added = quantity(VersionScope { time, ..scope }, priced, book);
-        fill(&mut least, priced, before.0, &added.least);
-        fill(&mut most, priced, before.1, &added.most);
+        let share = share(scope, month);
+        let thresholds = Vec::from_iter(priced.tiers.iter().map(|(above, _)| above * &share));
+        fill(&mut least, &thresholds, before.0, &added.least);
+        fill(&mut most, &thresholds, before.1, &added.most);
         above_hosts += added.above_hosts;
     }
     (least, most, above_hosts)
+}
+
+/// Returns the factor of a month's free units and tiers.
+pub fn share(scope: VersionScope<'_>, month: Interval) -> Exact {
+    whole(scope.terms.allowance_time(month).length()) / whole(month.length())
 }
 
 /// Returns the lowest and the highest quantity that has used up a line's free units and tiers within the time of
@@ -180,9 +187,9 @@ fn used(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (
 }
 
 /// Distributes the quantity `added` among the tiers, given that the month's earlier usage is `before`.
-fn fill(quantities: &mut [Exact], priced: &PricedLine, before: Exact, added: &Exact) {
+fn fill(quantities: &mut [Exact], thresholds: &[Exact], before: Exact, added: &Exact) {
     let mut until = &before + added;
-    for (quantity, (above, _)) in quantities.iter_mut().zip(&priced.tiers).rev() {
+    for (quantity, above) in quantities.iter_mut().zip(thresholds).rev() {
         let from = above.max(&before);
         if *from < until {
             *quantity += &until - from;

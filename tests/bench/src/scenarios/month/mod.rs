@@ -2,7 +2,7 @@
 
 mod bill;
 mod containers;
-mod reading;
+pub(super) mod reading;
 
 use crate::stage::network::Stage;
 use crate::stage::sampler::Sampler;

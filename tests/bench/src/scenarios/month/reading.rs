@@ -19,6 +19,8 @@ const EVERY: Duration = Duration::from_millis(20);
 pub struct Reading {
     /// The wall-clock time in seconds.
     pub seconds: f64,
+    /// The CPU time of the command and all peers, in seconds.
+    pub cpu_seconds: f64,
     /// The peak resident set in bytes.
     pub peak_rss_bytes: u64,
     /// The size of its standard output in bytes.
@@ -45,7 +47,9 @@ pub async fn read_output(stage: &Stage, arguments: &[&str]) -> CliResult<(Readin
             "run it again with --dir DIR",
         )
     };
-    let began = Instant::now();
+    let cpu_of = |pid: u32| ProcSample::read(pid).unwrap_or_default().cpu;
+    let cpu_of_peers = || -> Duration { stage.network.peers.iter().map(|peer| cpu_of(peer.pid())).sum() };
+    let (began, cpu_before) = (Instant::now(), cpu_of_peers());
     let mut child = Command::new(program)
         .args(["--output", "json"])
         .args(arguments)
@@ -67,12 +71,15 @@ pub async fn read_output(stage: &Stage, arguments: &[&str]) -> CliResult<(Readin
             }
         }
     }
+    // The command has ended, but it is still listed until it is waited for.
+    let cpu = (cpu_of(pid) + cpu_of_peers()).saturating_sub(cpu_before);
     let status = child.wait().await.map_err(|error| failed(error.to_string()))?;
     if !status.success() {
         return Err(failed(status.to_string()));
     }
     let reading = Reading {
         seconds: began.elapsed().as_secs_f64(),
+        cpu_seconds: cpu.as_secs_f64(),
         peak_rss_bytes: peak,
         output_bytes: output.len() as u64,
     };

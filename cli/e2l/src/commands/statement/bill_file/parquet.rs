@@ -1,6 +1,6 @@
 //! Reads a bill in Parquet as rows of text.
 
-use super::MOST_PACKED;
+use crate::files::csv::MOST_PACKED;
 use bytes::Bytes;
 use e2l_billing::BilledRow;
 use e2l_reader::rfc3339;

@@ -1,8 +1,11 @@
-//! Reads a bill in CSV, and detects its compression, encoding and separator.
+//! Reads CSV as other programs save it, and detects its compression, encoding and separator.
 
-use super::{MOST_PACKED, UNPACKED_BYTES};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use std::io::{Cursor, Read};
+
+/// A compressed file may unpack to this many bytes, or to [`MOST_PACKED`] times its size if that is more.
+pub const UNPACKED_BYTES: usize = 256 << 20;
+pub const MOST_PACKED: usize = 200;
 
 /// Returns all rows, beginning with the header. Each must have as many cells as the header, so that a
 /// malformed row cannot hide another.

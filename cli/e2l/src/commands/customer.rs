@@ -1,0 +1,224 @@
+//! `e2l customer`: the accounts of customers who have no keys.
+
+mod apply;
+mod arguments;
+mod erase;
+mod import;
+mod sheet;
+mod show;
+
+use crate::commands::billing::{accounts, calendar};
+use crate::error::{CliError, CliResult};
+use crate::output::quoted;
+use crate::session::Session;
+use crate::values::day::parse_day;
+use apply::{apply, editor};
+use arguments::{AmountArgs, TermsArgs};
+use e2l_billing::contract::{Extra, TariffAction};
+use e2l_customers::Editor;
+use e2l_ledger::Role;
+use std::path::PathBuf;
+
+/// Subcommands of `e2l customer`.
+#[derive(Debug, Clone, clap::Subcommand)]
+pub enum CustomerCommand {
+    /// Open an account on one of your plans
+    Add {
+        /// The account's handle, such as c1042. It is on the ledger for ever, so use no name
+        handle: String,
+        /// The plan, which `e2l tariff publish` has made
+        #[arg(long, value_name = "NAME")]
+        plan: String,
+        /// Its terms and details.
+        #[command(flatten)]
+        terms: TermsArgs,
+    },
+    /// Add and update the customers of a CSV file: all rows, or none
+    ///
+    /// The columns are customer, plan, projects and from, and optionally name, address, postcode, city, country, tax_number
+    /// and email. A row says what a customer has from that day on, so a repeated import changes nothing.
+    Import {
+        /// The file, as a spreadsheet saves it
+        #[arg(value_name = "FILE.csv")]
+        file: PathBuf,
+        /// Only show what would change
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// List your customers
+    List,
+    /// Show a customer's details, changes and statements
+    Show {
+        /// The account's handle
+        handle: String,
+    },
+    /// Change a plan, owners, discount, taxes or details from a day on
+    Change {
+        /// The accounts' handles
+        #[arg(value_name = "HANDLE", required_unless_present = "all")]
+        handles: Vec<String>,
+        /// Change every account that has not ended by that day, as for a new tax rate
+        #[arg(long, conflicts_with = "handles")]
+        all: bool,
+        /// Move it to this plan
+        #[arg(long, value_name = "NAME")]
+        plan: Option<String>,
+        /// Take a project or an e2l.owner=VALUE from it; repeatable
+        #[arg(long, value_name = "OWNER")]
+        remove: Vec<String>,
+        /// What else changes.
+        #[command(flatten)]
+        terms: TermsArgs,
+    },
+    /// Note a one-time charge for the next bill
+    Charge(AmountArgs),
+    /// Note a credit for the next bill
+    Credit(AmountArgs),
+    /// End an account, or move its end
+    End {
+        /// The account's handle
+        handle: String,
+        /// The first day that is not billed, such as 2027-01-01, or `never`
+        day: String,
+    },
+    /// Erase the personal details of a customer who has left and was billed
+    Erase {
+        /// The account's handle
+        handle: String,
+    },
+}
+
+impl CustomerCommand {
+    /// Returns the role of the identity that the subcommand needs.
+    pub fn role(&self) -> Role {
+        match self {
+            Self::List | Self::Show { .. } | Self::Import { dry_run: true, .. } => Role::Client,
+            _ => Role::Finance,
+        }
+    }
+}
+
+/// Runs a subcommand of `e2l customer`.
+///
+/// # Errors
+/// There is no such customer, a rule forbids the change, a file cannot be used, or no peer answers.
+pub async fn run(session: &Session, command: &CustomerCommand) -> CliResult<()> {
+    match command {
+        CustomerCommand::Add { handle, plan, terms } => add(session, handle, plan, terms).await,
+        CustomerCommand::Import { file, dry_run } => import::run(session, file, *dry_run).await,
+        CustomerCommand::List => show::list(session).await,
+        CustomerCommand::Show { handle } => show::one(session, handle).await,
+        CustomerCommand::Change {
+            handles,
+            plan,
+            remove,
+            terms,
+            ..
+        } => change(session, handles, terms.request(plan.as_deref(), remove)?).await,
+        CustomerCommand::Charge(args) => charge(session, args, "").await,
+        CustomerCommand::Credit(args) => charge(session, args, "-").await,
+        CustomerCommand::End { handle, day } => end(session, handle, day).await,
+        CustomerCommand::Erase { handle } => erase::run(session, handle).await,
+    }
+}
+
+/// Returns the error for something that a rule forbids. Nothing was sent.
+fn refused(handle: &str, why: &str) -> CliError {
+    let next = match why.split_once(" belongs to ") {
+        Some((owner, rest)) => format!(
+            "first run `e2l customer change {} --remove {} --from DAY`",
+            rest.split(' ').next().unwrap_or_default(),
+            quoted(owner)
+        ),
+        None => "correct the command; nothing was changed".to_owned(),
+    };
+    CliError::refused(quoted(format!("{handle}: {why}")), next)
+}
+
+async fn add(session: &Session, handle: &str, plan: &str, terms: &TermsArgs) -> CliResult<()> {
+    let mut editor = editor(session).await?;
+    if editor.batch.accounts.records.contains_key(handle) {
+        return Err(CliError::refused(
+            format!("there is a customer {handle} already"),
+            "choose another handle, or run `e2l customer change`",
+        ));
+    }
+    let edited = editor.edit(handle, &terms.request(Some(plan), &[])?);
+    edited.map_err(|why| refused(handle, &why))?;
+    finish(session, editor).await
+}
+
+/// Changes some accounts, or all if `handles` is empty.
+async fn change(session: &Session, handles: &[String], request: e2l_customers::Request) -> CliResult<()> {
+    let mut editor = editor(session).await?;
+    for handle in handles {
+        accounts::find(&editor.batch.accounts, handle)?;
+    }
+    match handles {
+        [] => editor
+            .edit_all(&request)
+            .map_err(|(handle, why)| refused(&handle, &why))?,
+        some => some
+            .iter()
+            .try_for_each(|handle| editor.edit(handle, &request).map_err(|why| refused(handle, &why)))?,
+    }
+    finish(session, editor).await
+}
+
+/// Checks and applies the edits of `add` or `change`.
+async fn finish(session: &Session, mut editor: Editor) -> CliResult<()> {
+    if let Some((handle, why)) = apply::check(session, &editor.batch).await?.first() {
+        return Err(refused(handle, why));
+    }
+    apply(session, &mut editor).await?;
+    apply::print(session, &editor.edits)
+}
+
+async fn say(session: &Session, mut editor: Editor, handle: &str, deed: TariffAction) -> CliResult<()> {
+    editor
+        .batch
+        .say(handle, deed)
+        .map_err(|why| refused(handle, &why))?;
+    apply(session, &mut editor).await
+}
+
+async fn charge(session: &Session, args: &AmountArgs, sign: &str) -> CliResult<()> {
+    let (editor, handle) = (editor(session).await?, &args.handle);
+    let currency = accounts::find(&editor.batch.accounts, handle)?
+        .exchange
+        .currency
+        .clone();
+    let (text, amount) = (args.text.clone(), format!("{sign}{}", args.amount));
+    let note = format!(
+        "the next bill of {handle} has {amount} {currency} before tax for `{}`",
+        quoted(&text)
+    );
+    say(
+        session,
+        editor,
+        handle,
+        TariffAction::Charge(Extra { text, amount }),
+    )
+    .await?;
+    session.note(&note);
+    Ok(())
+}
+
+async fn end(session: &Session, handle: &str, day: &str) -> CliResult<()> {
+    let editor = editor(session).await?;
+    let calendar = calendar(accounts::find(&editor.batch.accounts, handle)?);
+    let (until_nano, note) = match day {
+        "never" => (Some(i64::MAX), format!("{handle} does not end")),
+        day => {
+            let day = parse_day(day).map_err(|why| refused(handle, &why))?;
+            (
+                calendar.day(&day),
+                format!("{handle} pays nothing from {day} on; the month-end issues its last bill"),
+            )
+        }
+    };
+    let until_nano = until_nano.ok_or_else(|| refused(handle, "there is no such day"))?;
+    say(session, editor, handle, TariffAction::End { until_nano }).await?;
+    session.note(&note);
+    Ok(())
+}

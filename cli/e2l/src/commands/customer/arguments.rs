@@ -1,0 +1,137 @@
+//! The options that say what an account has.
+
+use crate::error::{CliError, CliResult};
+use crate::values::day::parse_day;
+use e2l_billing::contract::Tax;
+use e2l_billing::parse_exact;
+use e2l_customers::{DetailFields, Owners, Request};
+use e2l_ledger::event::labels::OWNER;
+
+/// Options of `e2l customer add` and `change`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct TermsArgs {
+    /// The first day, in the plan's time zone; it must not be billed yet [default: today]
+    #[arg(long, value_name = "DAY", value_parser = parse_day)]
+    from: Option<String>,
+    /// Give it a Compose project, Swarm stack or Kubernetes namespace; repeatable
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    project: Vec<String>,
+    /// Give it the containers whose label e2l.owner has this value; repeatable
+    #[arg(long, value_name = "VALUE")]
+    label: Vec<String>,
+    /// Lower all its prices, such as 10
+    #[arg(long, value_name = "PERCENT", value_parser = percent)]
+    discount: Option<String>,
+    /// Its tax in place of the plan's, such as VAT=19, or `none`; repeatable
+    #[arg(long, value_name = "NAME=PERCENT")]
+    tax: Vec<String>,
+    /// Legal name
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    name: Option<String>,
+    /// Street address; repeat it for each line
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    address: Vec<String>,
+    /// Postal code
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    postcode: Option<String>,
+    /// Town or city
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    city: Option<String>,
+    /// Country
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    country: Option<String>,
+    /// VAT number or other tax number
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    tax_number: Option<String>,
+    /// Mail address
+    #[arg(long, value_name = "TEXT", help_heading = DETAILS)]
+    email: Option<String>,
+}
+
+const DETAILS: &str = "Personal details, which stay off the ledger";
+
+/// Arguments of `e2l customer charge` and `credit`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct AmountArgs {
+    /// The account's handle
+    pub handle: String,
+    /// The amount before tax, such as 5.00
+    #[arg(value_parser = amount)]
+    pub amount: String,
+    /// The text on the bill. It is on the ledger for ever, so name no person
+    pub text: String,
+}
+
+fn amount(text: &str) -> Result<String, &'static str> {
+    let is_positive = parse_exact(text).is_some_and(|amount| amount > Default::default());
+    is_positive
+        .then(|| text.to_owned())
+        .ok_or("write an amount above 0, such as 5.00")
+}
+
+fn percent(text: &str) -> Result<String, &'static str> {
+    let number = text.trim_end_matches([' ', '%']);
+    parse_exact(number)
+        .map(|_| number.to_owned())
+        .ok_or("write a percentage, such as 12.5")
+}
+
+/// Returns the owner that a person means by `shop`, `project=shop` or `e2l.owner=VALUE`.
+pub fn owner(text: &str) -> String {
+    match text.split_once('=') {
+        None => format!("project={text}"),
+        Some((OWNER, _)) => format!("label:{text}"),
+        Some(_) => text.to_owned(),
+    }
+}
+
+impl TermsArgs {
+    /// Returns what the options ask for, with a `plan` and without the owners in `remove`.
+    ///
+    /// # Errors
+    /// A tax is malformed.
+    pub fn request(&self, plan: Option<&str>, remove: &[String]) -> CliResult<Request> {
+        let tax = |text: &String| {
+            let (name, rate) = text.rsplit_once('=')?;
+            Some(Tax {
+                name: name.to_owned(),
+                percent: percent(rate).ok()?,
+            })
+        };
+        let taxes = self
+            .tax
+            .iter()
+            .filter(|_| self.tax != ["none"])
+            .map(tax)
+            .collect::<Option<_>>();
+        let taxes = taxes
+            .ok_or_else(|| CliError::usage("--tax is malformed", "write it like VAT=19, or `none` alone"))?;
+        let labels = self.label.iter().map(|value| format!("label:{OWNER}={value}"));
+        let address = (!self.address.is_empty()).then(|| self.address.join("\n"));
+        let details = [
+            &self.name,
+            &address,
+            &self.postcode,
+            &self.city,
+            &self.country,
+            &self.tax_number,
+            &self.email,
+        ];
+        Ok(Request {
+            from: self.from.clone(),
+            plan: plan.map(str::to_owned),
+            owners: Owners::Changed {
+                add: self
+                    .project
+                    .iter()
+                    .map(|name| owner(name))
+                    .chain(labels)
+                    .collect(),
+                remove: remove.iter().map(|name| owner(name)).collect(),
+            },
+            discount: self.discount.clone(),
+            taxes: (!self.tax.is_empty()).then_some(taxes),
+            details: DetailFields(details.map(Clone::clone)),
+        })
+    }
+}

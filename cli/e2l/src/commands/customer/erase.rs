@@ -1,0 +1,88 @@
+//! `e2l customer erase`.
+
+use crate::commands::billing::accounts;
+use crate::error::{CliError, CliResult};
+use crate::output::{Column, Listing, Table};
+use crate::session::Session;
+use serde_json::json;
+
+pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {
+    let accounts = accounts::read(session, session.actor()).await?;
+    let (record, mut file) = (accounts::find(&accounts, handle)?, session.customers()?);
+    let exchange = &record.exchange;
+    let Some(until) = exchange.until_nano else {
+        return Err(CliError::refused(
+            format!("{handle} has not ended, and its bills need its name"),
+            format!("run `e2l customer end {handle} DAY`, and issue its last bill"),
+        ));
+    };
+    let billed = exchange
+        .billed_until()
+        .or(exchange.account.as_ref().map(|account| account.since_nano));
+    let has_days = exchange
+        .account
+        .as_ref()
+        .is_some_and(|account| account.since_nano < until);
+    if billed < Some(until) || has_days && !exchange.unbilled_charges().is_empty() {
+        return Err(CliError::refused(
+            format!("the last bill of {handle} is not issued, and it needs the customer's name"),
+            "issue it with `e2l statement issue --all` once the account has ended",
+        ));
+    }
+    let mut missing = None;
+    for digest in record
+        .changes(u32::MAX)
+        .iter()
+        .filter_map(|(change, _)| change.details.as_ref())
+    {
+        missing = Some(missing.unwrap_or(true) && file.get::<serde_json::Value>(digest)?.is_none());
+    }
+    if missing == Some(true) && !file.is_erased(handle)? {
+        return Err(CliError::refused(
+            format!(
+                "the details of {handle} are not in {}, so nothing was erased",
+                file.path().display()
+            ),
+            "name the file that has them with E2L_CUSTOMERS",
+        ));
+    }
+    file.erase(handle)?;
+    session.note(&format!(
+        "{handle} is erased from {}. Your backups and the CSV files that you import keep it until you delete them.",
+        file.path().display()
+    ));
+
+    let mut table = Table::new([
+        Column::new("BILL").names(),
+        Column::new("ISSUED"),
+        Column::new("TOTAL").right(),
+    ]);
+    let mut items = Vec::new();
+    for (number, (issued, _)) in (1..).map_while(|number| Some((number, record.issued(number)?))) {
+        let (name, day) = (
+            format!("{}/{number}", record.name),
+            record.dates(number).map(|dates| dates.issued),
+        );
+        let total = format!("{} {}", issued.total, exchange.currency);
+        table.push(vec![
+            (&name).into(),
+            day.clone().unwrap_or_default().into(),
+            total.into(),
+        ]);
+        items.push(
+            json!({ "statement": name, "date": day, "total": issued.total, "currency": exchange.currency }),
+        );
+    }
+    if !items.is_empty() {
+        session.note(
+            "Tax law may oblige you to keep these bills for years. Keep their files: they still verify, but they cannot be \
+             written again with the name.",
+        );
+    }
+    let listing = Listing {
+        columns: &["statement", "date", "total", "currency"],
+        items: &items,
+        table,
+    };
+    listing.print(session.format())
+}

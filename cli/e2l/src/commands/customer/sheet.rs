@@ -1,0 +1,126 @@
+//! Reads the cells of a list of customers.
+
+use super::arguments::owner;
+use crate::values::day::parse_day;
+use e2l_customers::{DETAIL_FIELDS, DetailFields, Owners, Request, Row};
+use std::collections::BTreeMap;
+
+const REQUIRED: [&str; 4] = ["customer", "plan", "projects", "from"];
+
+/// A list of customers.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Sheet {
+    /// The well-formed rows.
+    pub rows: Vec<Row>,
+    /// What is wrong with each other row, by its number. The header is row 1.
+    pub faults: BTreeMap<usize, String>,
+    /// The titles of the columns that are not read.
+    pub ignored: Vec<String>,
+}
+
+/// Returns a title without the case and punctuation that people vary: `E-Mail` is `email`.
+fn plain(title: &str) -> String {
+    title
+        .chars()
+        .filter(|one| one.is_alphanumeric())
+        .flat_map(char::to_lowercase)
+        .collect()
+}
+
+impl Sheet {
+    /// Reads records, of which the first is the header.
+    ///
+    /// # Errors
+    /// A column is missing, or there twice.
+    pub fn of(records: &[Vec<String>]) -> Result<Self, String> {
+        let (header, records) = records.split_first().ok_or("it is empty")?;
+        let mut places = BTreeMap::new();
+        let mut sheet = Self::default();
+        for (place, title) in header.iter().enumerate() {
+            match REQUIRED
+                .into_iter()
+                .chain(DETAIL_FIELDS)
+                .find(|name| plain(name) == plain(title))
+            {
+                Some(name) if places.insert(name, place).is_some() => {
+                    return Err(format!("it has two columns `{name}`"));
+                }
+                None if !title.trim().is_empty() => sheet.ignored.push(title.clone()),
+                _ => {}
+            }
+        }
+        if let Some(name) = REQUIRED.iter().find(|name| !places.contains_key(*name)) {
+            return Err(format!(
+                "its first row has no column `{name}`, only: {}",
+                header.join(", ")
+            ));
+        }
+        for (cells, number) in records.iter().zip(2..) {
+            if cells.iter().any(|cell| !cell.trim().is_empty()) {
+                match row(number, |name| Some(cells.get(*places.get(name)?)?.trim())) {
+                    Ok(row) => sheet.rows.push(row),
+                    Err(why) => drop(sheet.faults.insert(number, why)),
+                }
+            }
+        }
+        Ok(sheet)
+    }
+}
+
+fn row<'a>(number: usize, cell: impl Fn(&str) -> Option<&'a str>) -> Result<Row, String> {
+    let filled = |name: &str| {
+        cell(name)
+            .filter(|text| !text.is_empty())
+            .ok_or(format!("`{name}` is empty"))
+    };
+    let is_separator = |one: char| one.is_whitespace() || ",;|".contains(one);
+    let projects = cell("projects").unwrap_or_default().split(is_separator);
+    Ok(Row {
+        number,
+        handle: filled("customer")?.to_owned(),
+        request: Request {
+            plan: Some(filled("plan")?.to_owned()),
+            from: Some(parse_day(filled("from")?)?),
+            owners: Owners::Exactly(projects.filter(|name| !name.is_empty()).map(owner).collect()),
+            discount: None,
+            taxes: None,
+            details: DetailFields(DETAIL_FIELDS.map(|name| cell(name).map(str::to_owned))),
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::files::csv::records;
+
+    fn read(bytes: &[u8]) -> Result<Sheet, String> {
+        Sheet::of(&records(bytes.to_vec())?)
+    }
+
+    #[test]
+    fn a_spreadsheets_file_gives_the_rows_of_a_clean_one() {
+        let clean = read(
+            "customer,plan,projects,from,name,email\nc1,basic,blog shop,2026-12-01,Müller,m@example.com\n"
+                .as_bytes(),
+        );
+        let saved = b"Customer;Plan;Projects; From ;Name;E-Mail;\r\nc1 ;basic;shop, blog;01.12.2026;M\xfcller;m@example.com;\r\n;;;;;;\r\n";
+        assert_eq!(read(saved), clean);
+        assert_eq!(clean.unwrap().rows.len(), 1);
+    }
+
+    #[test]
+    fn each_bad_row_and_unread_column_is_named() {
+        let sheet = read(b"customer,plan,projects,from,notes\nc1,,a,2026-12-01,\nc2,basic,b,2026-12-01,x\nc3,basic,c,1/2/2027,\n").unwrap();
+        assert_eq!(
+            (Vec::from_iter(sheet.faults.keys()), sheet.rows.len()),
+            (vec![&2, &4], 1)
+        );
+        assert_eq!(sheet.ignored, ["notes"]);
+        assert!(
+            read(b"customer,plan,project,from\n")
+                .unwrap_err()
+                .contains("no column `projects`")
+        );
+    }
+}

@@ -1,0 +1,50 @@
+//! Keeps the texts of an account's disputes off the ledger.
+
+use crate::commands::billing::live_reader;
+use crate::error::{CliError, CliResult};
+use crate::session::Session;
+use e2l_billing::contract::{TariffAction, is_text};
+use e2l_billing::{Record, TariffName};
+use e2l_customers::salted;
+
+/// Returns what the ledger gets of a dispute's reason or answer. For an account that is a digest, whose text is stored.
+pub(super) async fn concealed(session: &Session, name: &TariffName, text: &str) -> CliResult<String> {
+    let summary = live_reader(session)?.of(name).summary().await?;
+    if summary.is_none_or(|summary| summary.account.is_none()) {
+        return Ok(text.to_owned());
+    }
+    if !is_text(text) {
+        return Err(CliError::usage(
+            "a text is one line of 1 to 256 bytes",
+            "shorten it",
+        ));
+    }
+    let (value, mut file) = (salted(text), session.customers()?);
+    if file.is_erased(&name.name)? {
+        return Err(CliError::refused(
+            format!("{} was erased, so its texts cannot be kept", name.name),
+            "settle the dispute outside the ledger",
+        ));
+    }
+    if name.issuer == session.actor() {
+        file.put([(name.name.as_str(), &value)])?;
+    }
+    Ok(value.digest())
+}
+
+/// Replaces the digests in an account's disputes by their texts, for display.
+pub(super) fn reveal(session: &Session, record: &mut Record) -> CliResult<()> {
+    if !record.is_account() {
+        return Ok(());
+    }
+    let file = session.customers()?;
+    for said in &mut record.said {
+        if let TariffAction::Dispute { reason: text, .. } | TariffAction::Answer { text, .. } = &mut said.deed
+        {
+            *text = file
+                .get(text)?
+                .map_or_else(|| "(not in your customers' file)".to_owned(), |known| known.value);
+        }
+    }
+    Ok(())
+}

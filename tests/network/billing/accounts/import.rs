@@ -1,0 +1,171 @@
+//! Importing customers, reviewing their month, and keeping their details.
+
+use super::Provider;
+use e2l_event::attributes::RESTATED;
+use e2l_tests::Scenario;
+use std::os::unix::fs::PermissionsExt;
+
+const HEADER: &str = "customer,plan,projects,from,name,address";
+
+impl Provider {
+    /// Returns the command that imports these rows, in which `FIRST` and `LATER` are the first days of two months.
+    fn import(&self, rows: &[&str]) -> String {
+        let text = format!("{HEADER}\n{}\n", rows.join("\n"));
+        let text = text
+            .replace("FIRST", &self.first.to_string())
+            .replace("LATER", &self.day(1, 1).to_string());
+        format!("customer import {}", self.file("customers.csv", text))
+    }
+
+    fn height(&self) -> u64 {
+        self.network.view("provider").unwrap().final_height
+    }
+}
+
+#[test]
+fn an_import_names_each_bad_row_and_applies_all_or_nothing() {
+    let provider = Provider::start(1);
+    let good = [
+        "a,basic,shop blog,FIRST,Müller & Söhne,\"Hof 1\nHaus B\"",
+        "b,pro,wiki,FIRST,,",
+    ];
+    let bad = [
+        "c,gold,x,FIRST,,",
+        "d,basic,shop,FIRST,,",
+        "e,basic,y,01/02/2026,,",
+        "B B,basic,z,FIRST,,",
+        "b,pro,,FIRST,,",
+    ];
+    let (height, said) = (
+        provider.height(),
+        provider.is_refused(&provider.import(&[&good[..], &bad].concat()), "bad rows (5)"),
+    );
+    for part in [
+        "row 4: there is no plan `gold`",
+        "row 5: project=shop belongs to a",
+        "row 6:",
+        "row 7:",
+        "row 8: row 3 has",
+    ] {
+        assert!(said.contains(part), "no `{part}` in {said}");
+    }
+    assert!(
+        provider
+            .says(&format!("{} --dry-run", provider.import(&good)))
+            .contains("2 new")
+    );
+    assert_eq!(
+        (provider.height(), provider.customers_file().exists()),
+        (height, false)
+    );
+
+    provider.says(&provider.import(&good));
+    assert_eq!(
+        provider.customers_file().metadata().unwrap().permissions().mode() & 0o777,
+        0o600
+    );
+    let (height, listed) = (provider.height(), provider.json("customer list"));
+    assert_eq!(
+        (&listed[0]["name"], &listed[0]["address"][1]),
+        (&"Müller & Söhne".into(), &"Haus B".into())
+    );
+    assert!(provider.says(&provider.import(&good)).contains("nothing changes"));
+    // As Excel saves it in Germany.
+    let saved = format!(
+        "Customer;Plan;Projects;From;Name\r\na;basic;shop, blog;{};Müller & Söhne\r\n;;;;\r\n",
+        provider.first.strftime("%d.%m.%Y")
+    );
+    let saved = provider.file(
+        "saved.csv",
+        Vec::from_iter(saved.chars().map(|character| character as u8)),
+    );
+    assert!(
+        provider
+            .says(&format!("customer import {saved}"))
+            .contains("nothing changes")
+    );
+    assert_eq!(provider.height(), height);
+
+    let swapped = provider.import(&[
+        "a,basic,wiki,LATER,Müller & Söhne,Hof 2",
+        "b,pro,shop blog,LATER,,",
+    ]);
+    assert!(provider.says(&swapped).contains("0 new, 2 changed"));
+    assert_eq!(provider.json("customer list")[0]["owners"][0], "project=wiki");
+    assert!(provider.says(&swapped).contains("nothing changes"));
+}
+
+#[test]
+fn the_review_prices_what_nobody_pays_for() {
+    let Provider { network, first } = Provider::start(1);
+    let mut scenario = Scenario::on(network);
+    let of = |project| [("com.docker.compose.project", project), (RESTATED, "daily")];
+    let lives = [
+        scenario.life("paid", 30, 20, &of("shop")),
+        scenario.life("forgotten", 30, 10, &of("blog")),
+        scenario.life("stray", 30, 0, &of("")[1..]),
+        vec![scenario.report("heartbeat", 0, &[])],
+    ];
+    scenario.record(&lives.concat());
+    let provider = Provider {
+        network: scenario.network,
+        first,
+    };
+    provider.says(&provider.import(&["a,basic,shop,FIRST,,"]));
+    let review = provider.json("statement draft --all --until now");
+    let attention = review["attention"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|one| one["next"].is_null());
+    let attention = Vec::from_iter(attention.map(|one| format!("{} {}", one["subject"], one["worth"])));
+    assert_eq!(attention, [r#""no project" "0.03""#, r#""project=blog" "0.02""#]);
+}
+
+#[test]
+fn a_backup_has_the_details_and_a_bill_waits_for_them() {
+    let provider = Provider::start(1);
+    provider.says(&provider.import(&["a,basic,shop,FIRST,Erika Example,Hof 1", "b,basic,blog,FIRST,,"]));
+    let (backup, bills) = (provider.path("backup"), provider.path("bills"));
+    assert!(
+        provider
+            .says(&format!("peer backup {}", backup.display()))
+            .contains("customers' details")
+    );
+    std::fs::remove_file(provider.customers_file()).unwrap();
+    provider.is_refused(
+        &format!("peer backup {}", provider.path("second").display()),
+        "NOT your customers' details",
+    );
+
+    let month_end = format!("statement issue --all --out {}", bills.display());
+    assert!(
+        provider
+            .is_refused(&month_end, "no buyer")
+            .contains("1 issued now")
+    );
+    std::fs::rename(backup.join("customers.db"), provider.customers_file()).unwrap();
+    assert!(provider.says(&month_end).contains("1 issued now, 1 before"));
+    assert!(
+        std::fs::read_to_string(bills.join("a-1.html"))
+            .unwrap()
+            .contains("Erika Example")
+    );
+
+    provider.says("statement dispute provider/a/1 --line 1 --reason Erika-objects");
+    assert!(
+        provider
+            .tries("statement show provider/a/1")
+            .1
+            .contains("Erika-objects")
+    );
+    let found = std::process::Command::new("grep")
+        .args(["-rl", "Erika"])
+        .arg(provider.path("actors"))
+        .output()
+        .unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&found.stdout).trim(),
+        provider.customers_file().to_str().unwrap()
+    );
+}
