@@ -164,7 +164,11 @@ fn a_new_version_reaches_all_accounts_after_the_notice() {
         for handle in ["a", "b"] {
             let statement = hosting.about(handle).issue(month(2));
             assert_eq!(amounts(&statement), ["744.00", "1342.00"]);
-            assert!(statement.account.unwrap().plans[1].published.starts_with("2027-01-31T23:00"));
+            assert!(
+                statement.account.unwrap().plans[1]
+                    .published
+                    .starts_with("2027-01-31T23:00")
+            );
         }
     });
 }
@@ -221,9 +225,9 @@ fn an_account_has_room_for_eighty_years_of_bills() {
         let mut hosting = hourly();
         let first = hosting.issue(month(1)).issued().unwrap();
         let next = |hosting: &mut Hosting, number: u32| {
-            let since_nano = month(1) + i64::from(number - 2) * DAY;
-            hosting.now = since_nano + 2 * DAY;
-            let (until_nano, height) = (since_nano + DAY, hosting.height());
+            let since_nano = month(1) + i64::from(number - 2) * HOUR;
+            hosting.now = since_nano + 2 * HOUR;
+            let (until_nano, height) = (since_nano + HOUR, hosting.height());
             hosting.say(
                 "provider",
                 TariffAction::Issue(Issued {
@@ -362,7 +366,10 @@ fn an_entry_that_is_left_out_of_a_shared_log_never_raises_a_bill() {
                     Err(InvalidBill::Other(other)) => {
                         assert!(total(&other) <= total(&whole.statement), "{left_out}")
                     }
-                    Err(error) => assert!(error.to_string().contains("do not include"), "{left_out}: {error}"),
+                    Err(error) => assert!(
+                        error.to_string().contains("do not include"),
+                        "{left_out}: {error}"
+                    ),
                     Ok(_) => {}
                 }
                 tried += 1;

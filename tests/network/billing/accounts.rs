@@ -25,7 +25,11 @@ impl Provider {
             network: builder
                 .arguments(&["--chaincode", billing.to_str().unwrap()])
                 .start(),
-            first: TimeZone::UTC.to_datetime(Timestamp::now()).date().first_of_month() - 2.months(),
+            first: TimeZone::UTC
+                .to_datetime(Timestamp::now())
+                .date()
+                .first_of_month()
+                - 2.months(),
         };
         for (name, price) in [("basic", "0.001"), ("pro", "0.0005")] {
             provider.says(&format!("tariff publish {}", provider.plan(name, 1, price)));

@@ -142,7 +142,7 @@ pub struct Hosting {
     /// The time of the next block.
     pub now: i64,
     /// How many messages the actors have sent.
-    said: u8,
+    said: u128,
     /// Each collector's last batch.
     batches: BTreeMap<Host, (u64, Digest)>,
     /// The containers that run, by id: their `start`, and the time of their last description.
@@ -264,7 +264,7 @@ impl Hosting {
 
     /// The administrator of the provider (0), the developer (1) or the user (2) sends a request.
     fn request(&mut self, actor: usize, call: Call) -> Result<(), String> {
-        self.said = self.said.wrapping_add(1);
+        self.said += 1;
         let [developer, user] = &self.members.others;
         let admin = [&self.members.admin, developer, user][actor];
         self.block(Orderer::new(&self.members).request_by(admin, self.said, self.height() + 10, call))

@@ -88,12 +88,12 @@ impl<'a> Orderer<'a> {
     }
 
     pub fn request(&self, nonce: u8, expires_at: u64, call: Call) -> Envelope {
-        self.request_by(&self.members.admin, nonce, expires_at, call)
+        self.request_by(&self.members.admin, nonce.into(), expires_at, call)
     }
 
-    pub fn request_by(&self, admin: &Identity, nonce: u8, expires_at: u64, call: Call) -> Envelope {
+    pub fn request_by(&self, admin: &Identity, nonce: u128, expires_at: u64, call: Call) -> Envelope {
         let network = self.members.genesis.digest();
-        let request = SignedRequest::sign(network, self.epoch, [nonce; 16], expires_at, call, admin);
+        let request = SignedRequest::sign(network, self.epoch, nonce.to_be_bytes(), expires_at, call, admin);
         Envelope::Request(request)
     }
 

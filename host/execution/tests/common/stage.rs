@@ -41,7 +41,8 @@ impl<'a> Stage<'a> {
     pub fn signed(&mut self, admin: &Identity, call: Call) -> Envelope {
         self.nonce += 1;
         let expires_at = request_expiry(self.height());
-        self.orderer.request_by(admin, self.nonce, expires_at, call)
+        self.orderer
+            .request_by(admin, self.nonce.into(), expires_at, call)
     }
 
     /// Code and output of a block's results, in order.
