@@ -14,7 +14,7 @@ import sys
 import zlib
 from collections import defaultdict
 from collections.abc import Iterator
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from fractions import Fraction
 from itertools import pairwise, zip_longest
 from pathlib import Path
@@ -23,6 +23,7 @@ from typing import Any
 import billing_rules as rules
 import check_vectors as formats
 import jinja2
+from accounts import Account, buyer_of
 from bill_proofs import (
     DAY,
     EVER,
@@ -38,12 +39,18 @@ from bill_proofs import (
     Version,
     View,
     both,
+    compact,
     covers,
+    exact,
+    fixed,
     limit_in,
     merged,
     minus,
+    nanoseconds,
+    optional,
     parse,
     require,
+    rfc3339,
     times,
 )
 from billing_rules import HIGHEST, LOWEST, ZERO, Correction, Life, Line, Piece, rounded
@@ -54,37 +61,6 @@ METERED = ("cpu", "memory")
 MALFORMED = (AssertionError, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError, struct.error, zlib.error)
 REASONS = ("not inspected", "not told", "before the collector", "limits read late", "gap: unread", "gap: dropped", "gap: reset",
            "gap: rejected", "gap: delayed", "limits not read", "a collector cannot confirm a run", "a clock was set")
-
-
-# --- Numbers and times as text ------------------------------------------------------------------------------
-def fixed(number: Fraction | int, decimals: int) -> str:
-    scaled = Fraction(number) * 10**decimals
-    require(scaled.denominator == 1, f"{number} has more than {decimals} decimals")
-    digits = str(abs(scaled.numerator)).rjust(decimals + 1, "0")
-    return ("-" if number < 0 else "") + (f"{digits[:-decimals]}.{digits[-decimals:]}" if decimals else digits)
-
-
-def exact(number: Fraction) -> str:
-    for decimals in range(number.denominator.bit_length()):
-        if 10**decimals % number.denominator == 0:
-            return fixed(number, decimals)
-    return str(number)
-
-
-def rfc3339(moment: int) -> str:
-    return f"{datetime.fromtimestamp(moment // SECOND, UTC):%Y-%m-%dT%H:%M:%S}.{moment % SECOND:09}Z"
-
-
-def nanoseconds(text: str) -> int:
-    return int(datetime.fromisoformat(f"{text[:19]}Z").timestamp()) * SECOND + int(text[20:29])
-
-
-def compact(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-
-
-def optional(**fields: Any) -> Json:
-    return {name: value for name, value in fields.items() if value}
 
 
 # --- The statement's JSON (billing.md, "JSON" and "Witnesses") ----------------------------------------------
@@ -139,7 +115,9 @@ def line_json(number: int, line: Line) -> Json:
     lives, (without_limit, unknown_limit) = {piece.life for piece in pieces}, lacking_limits(line)
     spans = {life: selected(life, line) for life in lives}
     runs = {(piece.run, span) for piece in pieces if piece.run for span in spans[piece.life] if covers([span], piece.since)}
-    tiers = [{"above": exact(above), "quantity": exact(units), "price": exact(price)}
+    months = list(version.calendar.months(line.span))
+    share = version.share(months[0]) if rate.prices[1:] and not months[1:] else Fraction(1)
+    tiers = [{"above": exact(above * share), "quantity": exact(units), "price": exact(price)}
              for (above, price), units in zip(rate.prices, line.tiers[version.bills], strict=True) if units]
     return {
         "number": number, "name": rate.name, "tariff_version": version.number, "since": rfc3339(line.span[0]),
@@ -152,7 +130,8 @@ def line_json(number: int, line: Line) -> Json:
         "changed_limits": sum(rate.meter in METERED and has_changed_limit(life, line) for life in lives), "reasons": reasons_of(line),
         **optional(default_limit=rate.json.get("default_limit"), without_limit=listed(without_limit),
                    unknown_limit=listed(unknown_limit),
-                   above_hosts=usage.above[version.bills] and exact(usage.above[version.bills] / rate.unit)),
+                   above_hosts=usage.above[version.bills] and exact(usage.above[version.bills] / rate.unit),
+                   discount=version.discount, prorated=share != 1 and exact(share)),
     }
 
 
@@ -203,7 +182,7 @@ def invoice_of(issue: Issue, last: Version) -> Json | None:
     tax_number = own["seller"].get("tax_number")
     same = [one for one in invoices if one["seller"]["name"] == own["seller"]["name"]
             and (not tax_number or one["seller"].get("tax_number", tax_number) == tax_number)]
-    return same[-1] | {"buyer": own["buyer"]}
+    return same[-1] | optional(buyer=own.get("buyer"))
 
 
 def late_json(container: Container, span: Span) -> Json:
@@ -269,7 +248,7 @@ class Computation:
 
     def read(self, issue: Issue, height: int, closing: int = EVER) -> list[View]:
         actors = dict.fromkeys(version.json["recorded_by"] for version in issue.versions)
-        return [View(self.ledger, self.exchange, issue, actor, height, closing) for actor in actors]
+        return [self.exchange.view(self.ledger, issue, actor, height, closing) for actor in actors]
 
     def corrections_at(self, height: int) -> list[Correction]:
         def lines_at(issue: Issue, at: int) -> list[Line]:
@@ -325,7 +304,7 @@ class Computation:
 
     def contradictions(self, lives: list[Life]) -> Iterator[Json]:
         for actor in dict.fromkeys(actor for version, _ in self.parts for actor in version.json.get("witnesses", [])):
-            witness = View(self.ledger, self.exchange, self.issue, actor, self.height)
+            witness = self.exchange.view(self.ledger, self.issue, actor, self.height)
             for life in lives:
                 billed = [span for version, part in self.parts if actor in version.json.get("witnesses", [])
                           for span in both([part], life.container.billed(version))]
@@ -357,10 +336,11 @@ class Computation:
         uncertain = sum((excess(line) for line in self.lines), ZERO)
         uncertain = max(uncertain + sum(excess(one.now) - excess(one.before) for one in self.corrections), ZERO)
         excluded = [{"recorded_by": by, "first": first, "last": last} for by, first, last in self.exchange.exclusions(self.height)]
+        tariff_version, account = self.exchange.statement_fields(issue)
         return {
             "network": self.ledger.anchor.network.hex(), "issuer": self.exchange.issuer, "customer": self.exchange.customer,
-            "tariff": last.json["name"], "tariff_version": issue.versions[-1].number, "number": issue.json["number"],
-            **optional(invoice=invoice_of(issue, last)), "since": rfc3339(issue.period[0]), "until": rfc3339(issue.period[1]),
+            "tariff": last.json["name"], "tariff_version": tariff_version, "number": issue.json["number"],
+            **optional(invoice=invoice_of(issue, last)), **account, "since": rfc3339(issue.period[0]), "until": rfc3339(issue.period[1]),
             **optional(time_zone="time_zone" in last.json and [last.json["time_zone"], last.json.get("time_zone_rule")]),
             "height": self.height, "rules": 2, "currency": last.json["currency"],
             "lines": [line_json(number, line) for number, line in enumerate(self.lines, 1)],
@@ -405,7 +385,7 @@ def page_of(statement: Json, **facts: Any) -> str:
         later=lambda day, days: (date.fromisoformat(day) + timedelta(days)).isoformat(),
         short=lambda text, decimals: exact(rounded(Fraction(text), decimals, "half-even")))
     template = environment.from_string((formats.SPEC / "bill.html.jinja").read_text(encoding="utf-8"))
-    return template.render(s=statement, **facts)
+    return str(template.render(s=statement, **facts))
 
 
 def file_lines(file: Json) -> Iterator[str]:
@@ -429,10 +409,10 @@ def check_agreements(receipts: list[str], ledger: Ledger, exchange: Exchange, is
 
 def find_issue(exchange: Exchange, statement: Json) -> Issue:
     """The statement on the ledger, or else a draft of the next one."""
-    require(exchange.agreed, "the customer has not agreed to the tariff")
     for issue in exchange.issues:
         if issue.json["number"] == statement["number"]:
             return issue
+    require(exchange.versions(EVER), "the customer has not agreed to the tariff")
     fields = {"number": len(exchange.issues) + 1, "height": statement["height"], "extras": statement["extras"], "rules": 2}
     return exchange.next_issue(fields, nanoseconds(statement["until"]), None)
 
@@ -441,10 +421,11 @@ def verify(genesis: Json, bill: bytes) -> None:
     text = bill.decode("utf-8-sig").replace("\r\n", "\n").rstrip("\n")
     require(OPENING in text and text.endswith(CLOSING), "it is no bill")
     file = parse(text.partition(OPENING)[2].removesuffix(CLOSING).replace("\n", ""))
-    require(list(file) == ["kind", "version", "statement", "agreements", "proofs"], "the file has other fields than a statement's")
+    fields = ["kind", "version", "statement", *(["buyer"] if "buyer" in file else []), "agreements", "proofs"]
+    require(list(file) == fields, "the file has other fields than a statement's")
     require(compact([file["kind"], file["version"]]) == '["statement",2]', "it is no statement of version 2")
     claimed, ledger = file["statement"], Ledger(genesis, base64.b64decode(file["proofs"], validate=True))
-    exchange = Exchange(ledger, claimed["issuer"], claimed["tariff"])
+    exchange = (Account if "account" in claimed else Exchange)(ledger, claimed["issuer"], claimed["tariff"])
     issue = find_issue(exchange, claimed)
     require(issue.json["rules"] == 2, "the statement has other rules than 2")
     check_agreements(file["agreements"], ledger, exchange, issue)
@@ -458,13 +439,15 @@ def verify(genesis: Json, bill: bytes) -> None:
         signed = {"digest": digest, "total": statement["total"],
                   "lines": sum(len(statement[rows]) for rows in ("lines", "corrections", "extras", "taxes")),
                   "corrects": sorted({one.statement for one in computation.corrections})}
+        if isinstance(exchange, Account):
+            signed["taxes"] = [{name: tax[name] for name in ("name", "percent", "amount")} for tax in statement["taxes"]]
         for difference in differences({name: issue.json.get(name, []) for name in signed}, signed, "the signed statement"):
             raise Refused(difference)
 
     correcting = [one.json["number"] for one in exchange.standing if statement["number"] in one.json.get("corrects", [])]
     page = page_of(statement, digest=digest, issued=issue.block and rfc3339(issue.block), is_cancelled=issue.is_cancelled,
                    is_disputed=bool(issue.disputed), corrected_by=max(correcting, default=None),
-                   revised_total=computation.revised_total())
+                   revised_total=computation.revised_total(), buyer=buyer_of(file, statement))
     written = page + OPENING + "\n".join(file_lines(file)) + CLOSING
     for number, (found, expected) in enumerate(zip_longest(text.split("\n"), written.split("\n")), 1):
         require(found == expected, f"line {number} of the page is {found!r}, but should be {expected!r}")

@@ -11,7 +11,7 @@ import zlib
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from datetime import date, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from fractions import Fraction
 from functools import cached_property
 from itertools import pairwise
@@ -27,6 +27,7 @@ DAY = 86_400 * SECOND
 EVER = 2**63
 ALWAYS = [(-EVER, EVER)]
 MAX_PROOF_BYTES = 2**30
+OWNER_LABEL = "e2l.owner"
 
 
 class Refused(Exception):
@@ -44,6 +45,37 @@ def parse(text: str | bytes) -> Any:
         require(len(dict(pairs)) == len(pairs), "an object has a name twice")
         return dict(pairs)
     return json.loads(text, object_pairs_hook=unique)
+
+
+# --- Numbers and times as text ------------------------------------------------------------------------------
+def fixed(number: Fraction | int, decimals: int) -> str:
+    scaled = Fraction(number) * 10**decimals
+    require(scaled.denominator == 1, f"{number} has more than {decimals} decimals")
+    digits = str(abs(scaled.numerator)).rjust(decimals + 1, "0")
+    return ("-" if number < 0 else "") + (f"{digits[:-decimals]}.{digits[-decimals:]}" if decimals else digits)
+
+
+def exact(number: Fraction) -> str:
+    for decimals in range(number.denominator.bit_length()):
+        if 10**decimals % number.denominator == 0:
+            return fixed(number, decimals)
+    return str(number)
+
+
+def rfc3339(moment: int) -> str:
+    return f"{datetime.fromtimestamp(moment // SECOND, UTC):%Y-%m-%dT%H:%M:%S}.{moment % SECOND:09}Z"
+
+
+def nanoseconds(text: str) -> int:
+    return int(datetime.fromisoformat(f"{text[:19]}Z").timestamp()) * SECOND + int(text[20:29])
+
+
+def compact(value: Any) -> str:
+    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+
+
+def optional(**fields: Any) -> Json:
+    return {name: value for name, value in fields.items() if value}
 
 
 # --- Time ---------------------------------------------------------------------------------------------------
@@ -225,8 +257,11 @@ class Rate:
 class Version:
     """A version of a tariff."""
 
+    discount: str | None = None
+    stint: Span | None = None  # of an account: the time in which it has this plan
+
     def __init__(self, tariff: Json) -> None:
-        self.json, self.number, self.selectors = tariff, tariff["version"], tariff["containers"]
+        self.json, self.number, self.selectors = tariff, tariff["version"], tariff.get("containers", [])
         self.calendar = Calendar(tariff.get("time_zone_rule"))
         self.since = self.calendar.start(date.fromisoformat(tariff["from"]))
         self.late: int = tariff.get("late_days", 7) * DAY
@@ -235,6 +270,14 @@ class Version:
         self.rounding: str = tariff.get("rounding", "half-up")
         self.rates = [Rate(line) for line in tariff["lines"]]
         self.taxes = [(tax["name"], Fraction(tax["percent"])) for tax in tariff.get("taxes", [])]
+
+    def counted(self, month: Span) -> Span:
+        """The part of a month whose quantity counts for free units and tiers."""
+        return both([month], [self.stint or month])[0]
+
+    def share(self, month: Span) -> Fraction:
+        since, until = self.counted(month)
+        return Fraction(until - since, month[1] - month[0])
 
     def continued(self, earlier: "Version") -> dict[Rate, Rate]:
         """The lines of an earlier version that its lines continue."""
@@ -271,6 +314,18 @@ class Issue:
         return max(self.period[1] + max(version.late for version, _ in self.parts(self.period)), self.block or EVER)
 
 
+def messages(ledger: Ledger, kind: str, issuer: str, name: str, height: int = 0) -> Iterator[tuple[str, Json, Entry]]:
+    """Deed, fields and entry of each message that an admin or finance has said about a name, at least up to a height."""
+    log = f"{kind}/{issuer}/{name}".encode()
+    height = max([height, *(at for at, _ in ledger.heads["billing", log])])
+    for entry in reversed(list(ledger.backwards(log, height, chaincode="billing"))):
+        message = parse(entry.value)
+        require(message.keys() == {"issuer", "tariff", "deed"} and len(message["deed"]) == 1, "a message has an unknown form")
+        (deed, fields), = message["deed"].items()
+        if formats.ROLES[entry.sender[1]] in ("admin", "finance") and (message["issuer"], message["tariff"]) == (issuer, name):
+            yield deed, fields, entry
+
+
 class Exchange:
     """The messages about one tariff. Those that break a rule are ignored."""
 
@@ -282,17 +337,14 @@ class Exchange:
         self.agreements: list[Entry] = []
         self.issues: list[Issue] = []
         self.requests: list[tuple[int, str, bool, tuple[str, int, int]]] = []
-        log = f"exchange/{issuer}/{name}".encode()
-        height = max((at for at, _ in ledger.heads["billing", log]), default=ledger.height)
-        for entry in reversed(list(ledger.backwards(log, height, chaincode="billing"))):
-            message = parse(entry.value)
-            require(message.keys() == {"issuer", "tariff", "deed"} and len(message["deed"]) == 1, "a message has an unknown form")
-            (deed, fields), = message["deed"].items()
+        self.read(ledger, name)
+
+    def read(self, ledger: Ledger, name: str) -> None:
+        for deed, fields, entry in messages(ledger, "exchange", self.issuer, name):
             require(deed in ISSUERS_DEEDS | CUSTOMERS_DEEDS | {"end", "exclude", "include"}, f"the deed {deed!r} is unknown")
-            senders = [] if deed in CUSTOMERS_DEEDS else [issuer]
+            senders = [] if deed in CUSTOMERS_DEEDS else [self.issuer]
             senders += [] if deed in ISSUERS_DEEDS else [self.customer]
-            may_say = entry.sender[0] in senders and formats.ROLES[entry.sender[1]] in ("admin", "finance")
-            if may_say and (message["issuer"], message["tariff"]) == (issuer, name):
+            if entry.sender[0] in senders:
                 self.hear(deed, fields, entry)
 
     @property
@@ -303,17 +355,34 @@ class Exchange:
     def standing(self) -> list[Issue]:
         return [issue for issue in self.issues if not issue.is_cancelled]
 
-    def next_issue(self, fields: Json, until: int, block: int | None) -> Issue:
-        since = self.standing[-1].period[1] if self.standing else self.agreed[0].since
-        return Issue(fields, (since, until), list(self.agreed), self.end, self.standing, block)
+    def versions(self, below: int) -> list[Version]:
+        """Those that the next statement knows, if it is issued at the height `below`."""
+        return list(self.agreed)
+
+    def may_issue(self, fields: Json, entry: Entry) -> bool:
+        return bool(self.agreed) and fields["version"] == self.agreed[-1].number
+
+    def next_issue(self, fields: Json, until: int, entry: Entry | None) -> Issue:
+        """Without an entry, it is a draft."""
+        versions = self.versions(entry.height if entry else EVER)
+        since = self.standing[-1].period[1] if self.standing else versions[0].since
+        return Issue(fields, (since, until), versions, self.end, self.standing, entry.block if entry else None)
+
+    def statement_fields(self, issue: Issue) -> tuple[int, Json]:
+        """A statement's `tariff_version`, and the fields after its `invoice`."""
+        return issue.versions[-1].number, {}
+
+    def view(self, ledger: Ledger, issue: Issue, actor: str, height: int, closing: int = EVER) -> "View":
+        return View(ledger, self, issue, actor, height, closing)
 
     def hear(self, deed: str, fields: Json, entry: Entry) -> None:
         digest, last = formats.digest("value", entry.value).hex(), self.standing[-1] if self.standing else None
         if deed == "propose":
             version = Version(fields)
-            is_alike = all(fields[key] == old.json[key] for old, _ in self.proposed for key in ("customer", "currency"))
+            is_alike = all(fields.get(key) == old.json[key] for old, _ in self.proposed for key in ("customer", "currency"))
             is_later = (not self.agreed or version.since > self.agreed[-1].since) and (not last or version.since >= last.period[1])
-            if version.number == len(self.proposed) + 1 and is_alike and is_later and version.since < self.end:
+            is_next = version.number == len(self.proposed) + 1 and fields.keys() >= {"customer", "containers"}
+            if is_next and is_alike and is_later and version.since < self.end:
                 self.proposed.append((version, digest))
                 self.is_retracted = self.is_declined = False
         elif deed in ("agree", "decline", "retract"):
@@ -331,10 +400,10 @@ class Exchange:
                 exclusion = fields["recorded_by"], fields["first"], fields["last"]
                 self.requests.append((entry.height, entry.sender[0], deed == "exclude", exclusion))
         elif deed == "issue":
-            is_next = self.agreed and fields["number"] == len(self.issues) + 1 and fields["version"] == self.agreed[-1].number
+            is_next = fields["number"] == len(self.issues) + 1 and self.may_issue(fields, entry)
             follows = not last or (fields["since_nano"] == last.period[1] and fields["height"] >= last.json["height"])
             if is_next and follows and fields["height"] < entry.height and fields["until_nano"] <= entry.block:
-                self.issues.append(replace(self.next_issue(fields, fields["until_nano"], entry.block), digest=digest))
+                self.issues.append(replace(self.next_issue(fields, fields["until_nano"], entry), digest=digest))
         else:
             for issue in self.standing:
                 if issue.json["number"] != fields["statement"] or issue.is_accepted:
@@ -382,7 +451,7 @@ class Event:
 
     def __init__(self, entry: Entry) -> None:
         self.is_only_id = entry.value[0] != 1  # in an owner's log
-        event = ONLY_ID | {"actor_id": entry.value.decode()} if self.is_only_id else formats.decode(entry.value, "event")
+        event: Json = ONLY_ID | {"actor_id": entry.value.decode()} if self.is_only_id else formats.decode(entry.value, "event")
         self.entry, self.block, self.collector = entry, entry.block, f"{entry.sender[0]}/{entry.sender[2]}"
         self.id: str = event["actor_id"]
         self.attributes: dict[str, str] = event["attributes"]
@@ -701,6 +770,8 @@ class Container:
             repository, tag, digest = image_parts(self.labels.get("image", ""))
             found = repository, tag or ("" if digest else "latest"), digest
             return ALWAYS if all(part in ("", own) for part, own in zip(image_parts(value), found, strict=True)) else []
+        if key == "project" and value == self.project and self.labels.get(OWNER_LABEL):
+            return minus(ALWAYS, self.view.labelled_days())
         service = f"{self.project}/{self.service}"
         values = {"project": [self.project], "namespace": [self.pod and self.project], "workload": [self.pod and service],
                   "service": [service] if "/" in value else [self.service, self.labels.get("com.docker.swarm.service.name")],
@@ -723,24 +794,29 @@ def project_of(selector: str) -> str | None:
     return value if key in ("project", "namespace") else None
 
 
+def owner_of(selector: str) -> str | None:
+    if project := project_of(selector):
+        return f"project={project}"
+    return selector if selector.startswith(f"label:{OWNER_LABEL}=") else None
+
+
 class View:
     """An actor's containers and collectors that a computation reads, as of a height and without blocks after `closing`."""
 
     def __init__(self, ledger: Ledger, exchange: Exchange, issue: Issue, actor: str, height: int, closing: int = EVER) -> None:
         self.ledger, self.actor, self.height, self.closing = ledger, actor, height, closing
         self.exclusions, self.versions = exchange.exclusions(height), issue.versions
-        start, rates = issue.period[0], [(version, rate) for version in issue.versions for rate in version.rates]
-        self.since = min((version.calendar.month(start)[0] if rate.prices[1:] else start) - rate.minimum for version, rate in rates)
+        self.since = self.earliest(issue)
         self.range_start = self.since - 3 * DAY
         self.collectors: dict[str, Collector] = {}
         self.recordings: dict[tuple[str, str], list[Recording]] = {}  # by collector and id
         current = [version for version, after in pairwise(issue.versions) if after.since > self.since] + [issue.versions[-1]]
         selectors = list(dict.fromkeys(selector for version in current for selector in version.selectors))
-        projects = [project_of(selector) for selector in selectors]
-        owners = {project: self.owners_log(project) for project in projects if project and all(projects)}
+        named = [owner_of(selector) for selector in selectors]
+        owners = {owner: self.owners_log(owner) for owner in named if owner and all(named) and self.may_read_owners()}
         self.owned = [event for events in owners.values() for event in events or []]
-        for selector, project in zip(selectors, projects, strict=True):
-            if owners.get(project or "") is None:
+        for selector, owner in zip(selectors, named, strict=True):
+            if owners.get(owner or "") is None:
                 self.read_index(selector)
         for events in owners.values():
             self.read_range(events or [])
@@ -755,8 +831,20 @@ class View:
                         collector.same_host = shared
         found = sorted((Container(recordings, self) for recordings in grouped.values()), key=lambda one: one.id)
         self.containers = [one for one in found if any(one.selected(selector) for selector in selectors)]
-        if not self.containers or any(actor in version.json.get("witnesses", []) for version in issue.versions):
+        if selectors and not self.containers or any(actor in version.json.get("witnesses", []) for version in issue.versions):
             self.read_all_collectors()
+
+    def earliest(self, issue: Issue) -> int:
+        """The time T."""
+        start, rates = issue.period[0], [(version, rate) for version in issue.versions for rate in version.rates]
+        return int(min((version.calendar.month(start)[0] if rate.prices[1:] else start) - rate.minimum for version, rate in rates))
+
+    def may_read_owners(self) -> bool:
+        return not self.ledger.agreed(OWNER_LABEL, self.height)
+
+    def labelled_days(self) -> list[Span]:
+        """When the owners' label takes a container from its project."""
+        return []
 
     def log(self, name: str | bytes, since: int = -EVER, routine: Iterable[Span] = ()) -> list[Entry]:
         """The entries whose blocks are dated from a time on."""
@@ -785,20 +873,27 @@ class View:
             entry.value.startswith(text.encode()) and b"/" not in entry.value
             for entry in self.log(f"of/short/{self.actor}/{text[:12]}"))
 
-    def owners_log(self, project: str) -> list[Event] | None:
-        """The range of a project's log, or none if it may be incomplete."""
-        owner = f"{self.actor}/project=".encode() + project.encode()[:512]
-        incomplete = self.last(b"incomplete/" + owner)
+    def owners_log(self, owner: str) -> list[Event] | None:
+        """The events in the range of an owner's log, or none if it may be incomplete."""
+        key, _, value = owner.partition("=")
+        name = f"{self.actor}/{key}=".encode() + value.encode()[:512]
+        incomplete = self.last(b"incomplete/" + name)
         if not incomplete or struct.unpack(">q", incomplete.value)[0] >= self.since - 10 * DAY:
             return None
-        entries = self.log(b"owner/" + owner, self.range_start)
-        first = self.ledger.entries["eventdb", b"owner/" + owner].get(entries[0].position - 1, entries[0]) if entries else None
-        lowest = (first or self.last(b"owner/" + owner) or incomplete).height
+        if (entries := self.owners_range(owner, b"owner/" + name, incomplete)) is None:
+            return None
+        excluded = [event for event in map(Event, entries) if self.is_excluded(event) and "/collector/" not in event.id]
+        return self.events(entries) + [Event(event.entry._replace(value=event.id.encode())) for event in excluded]
+
+    def owners_range(self, owner: str, log: bytes, incomplete: Entry) -> list[Entry] | None:
+        entries = self.log(log, self.range_start)
+        first = self.ledger.entries["eventdb", log].get(entries[0].position - 1, entries[0]) if entries else None
+        return entries if self.has_each_contract((first or self.last(log) or incomplete).height, entries) else None
+
+    def has_each_contract(self, lowest: int, entries: list[Entry]) -> bool:
+        """Whether each events contract that came into force above a height has one of the entries."""
         replaced = [height for height in self.ledger.replacements() if lowest < height <= self.height]
-        if all(any(since <= entry.height < until for entry in entries) for since, until in pairwise([*replaced, EVER])):
-            excluded = [event for event in map(Event, entries) if self.is_excluded(event) and "/collector/" not in event.id]
-            return self.events(entries) + [Event(event.entry._replace(value=event.id.encode())) for event in excluded]
-        return None
+        return all(any(since <= entry.height < until for entry in entries) for since, until in pairwise([*replaced, EVER]))
 
     def collector_from_history(self, name: str) -> Collector:
         if name not in self.collectors:

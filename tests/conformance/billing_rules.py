@@ -342,12 +342,13 @@ class Line:
         self.tiers = [[ZERO] * len(rate.prices) for _ in ENDS]  # the quantity at each price
         for month in version.calendar.months(span) if rate.prices[1:] else [span]:
             during = Usage(lives, version, rate, both([month], [span])[0], beginning) if rate.prices[1:] else self.usage
-            used = [(old, Usage(lives, old, line, part, beginning)) for old, part in issue.parts((month[0], span[0]))
+            used = [(old, Usage(lives, old, line, part, beginning)) for old, part in issue.parts((version.counted(month)[0], span[0]))
                     if (line := version.continued(old).get(rate))]
+            share = version.share(month)
             for end in ENDS:
                 before = sum(usage.total[end if old.bills == version.bills else old.bills] for old, usage in used)
                 first, last = Fraction(before, rate.unit), Fraction(before + during.total[end], rate.unit)
-                for at, (above, below) in enumerate(pairwise([*(above for above, _ in rate.prices), last])):
+                for at, (above, below) in enumerate(pairwise([*(above * share for above, _ in rate.prices), last])):
                     self.tiers[end][at] += max(min(last, below) - max(first, above), ZERO)
         self.exact = [sum((units * rate.prices[at][1] for at, units in enumerate(tiers)), ZERO) for tiers in self.tiers]
         self.terms = rate.per, rate.prices, version.decimals, version.rounding

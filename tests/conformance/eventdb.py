@@ -11,7 +11,8 @@ from contracts import Rejected
 DAY = 86_400 * 10 ** 9
 MAX_HEARTBEAT = 4096
 PROBES = ("exec_create", "exec_start", "exec_die", "health_status")
-ENGINE_ATTRIBUTES = "name image containerExitCode execDuration execID exitCode namespace oldName pid podId runtime signal".split()
+ENGINE_ATTRIBUTES = ("name", "image", "containerExitCode", "execDuration", "execID", "exitCode", "namespace", "oldName", "pid", "podId",
+                     "runtime", "signal")
 SHORTEST_STRETCH, LISTED_EVERY = 32, 256
 
 
@@ -113,9 +114,9 @@ class Events:
         note_routine(space, event, subject, history, position)
         days = min(event["time_nano"] // DAY, caller.time // DAY + 1)
         day = day_text(days)
-        if space.append(f"day/{caller.actor}/{day}".encode(), argument) == 0:
-            if space.append(f"days/{caller.actor}".encode(), day.encode()) == 0:
-                space.append(b"actors", caller.actor.encode())
+        is_new_day = space.append(f"day/{caller.actor}/{day}".encode(), argument) == 0
+        if is_new_day and space.append(f"days/{caller.actor}".encode(), day.encode()) == 0:
+            space.append(b"actors", caller.actor.encode())
         is_first_today = cls.file(space, event, subject, history, position, argument)
         for log in cls.indexes(space, event, subject, position, is_first_today):
             space.append(log, of.encode())
@@ -215,9 +216,9 @@ class EventsWithOwners(Events):
 
     @staticmethod
     def before_filing(space, lists):
-        for what, _, name in lists:
-            if what == "project" and name is not None:
-                owners.open_project(space, name)
+        for what, begin, name in lists:
+            if name and (what == "project" or (what, begin) == ("label", f"{owners.OWNER_LABEL}=")):
+                owners.open_owner(space, what, begin, name)
 
     @staticmethod
     def file(space, event, subject, history, position, argument):

@@ -10,6 +10,7 @@ Event = dict[str, Any]
 ACTIONS = ("create", "start", "die", "inspect", "destroy", "pause", "unpause", "update", "rename", "running", "clock", "labels")
 KEPT = ("cpus", "from", "host", "kind", "memory", "to", "event2ledger.refused_at")
 COMPOSE_PROJECT, IMAGE_LABELS = "com.docker.compose.project", "event2ledger.image_labels"
+OWNER_LABEL = "e2l.owner"
 GAP, DAY_BYTES = 2, 10
 
 
@@ -36,9 +37,11 @@ def project(labels: dict[str, str]) -> bytes:
 
 def ownership(attributes: dict[str, str]) -> bytes:
     """What follows the day in the key `filed/`."""
-    name = project({key: value for key, value in attributes.items() if key not in doubtful(attributes)})
+    labels = {key: value for key, value in attributes.items() if key not in doubtful(attributes)}
+    label = labels.get(OWNER_LABEL, "").encode()
+    begin, name = (f"label:{OWNER_LABEL}=".encode(), label) if label else (b"project=", project(labels))
     is_provisional = attributes.get(IMAGE_LABELS) == "unread" or "event2ledger.missing" in attributes
-    return bytes([is_provisional]) + (name and b"project=" + name[:512])
+    return bytes([is_provisional]) + (name and begin + name[:512])
 
 
 def file(space: Space, event: Event, argument: bytes, place: tuple[bytes, int], today: bytes) -> bool:
@@ -48,12 +51,12 @@ def file(space: Space, event: Event, argument: bytes, place: tuple[bytes, int], 
     day, known = stored[:DAY_BYTES], stored[DAY_BYTES:]
     describes = event["kind"] == 0 and "image" in event["attributes"]
     own = ownership(event["attributes"])
-    is_other = action in ("create", "running") and own[0] == 0 and own[1:] not in (b"", known[1:])
+    is_other = action in ("create", "running", "labels") and own[0] == 0 and own[1:] not in (b"", known[1:])
     decides = describes and (not known or (known[0] == 1 and action == "labels") or is_other)
     current = own if decides else known
     copied = argument if len(argument) <= 32768 else event["actor_id"].encode()
     if known[1:] and known[1:] != current[1:]:
-        space.append(b"owner/%s/%s" % (actor, known[1:]), copied if action == "labels" else event["actor_id"].encode())
+        space.append(b"owner/%s/%s" % (actor, known[1:]), copied if action == "labels" and known[0] == 1 else event["actor_id"].encode())
     if current[1:] and (decides or event["observation"] == GAP or action in ACTIONS):
         log = b"owner/%s/%s" % (actor, current[1:])
         for value in [*([] if known else gaps_before(space, *place)), copied]:
@@ -68,12 +71,13 @@ def file(space: Space, event: Event, argument: bytes, place: tuple[bytes, int], 
     return describes and day != today
 
 
-def open_project(space: Space, name: str) -> None:
-    """Notes, before a container is filed under a project for the first time, when an older contract last filed one."""
-    actor = space.caller.actor.encode()
-    incomplete = b"incomplete/%s/project=%s" % (actor, name.encode()[:512])
+def open_owner(space: Space, index: str, begin: str, name: str) -> None:
+    """Notes, before a container is filed in an owner's index for the first time, when an older contract last filed one."""
+    actor = space.caller.actor
+    kind = "project=" if index == "project" else f"label:{begin}"
+    incomplete = f"incomplete/{actor}/{kind}".encode() + name.encode()[:512]
     if space.length(incomplete) == 0:
-        filed = last(space, b"of/project/%s/%s" % (actor, name.encode()[:256]))
+        filed = last(space, f"of/{index}/{actor}/{begin}".encode() + name.encode()[:256])
         space.append(incomplete, struct.pack(">q", filed[0][1].time if filed else 0))
 
 
@@ -94,7 +98,8 @@ def encoded(event: Event, attributes: dict[str, str]) -> bytes:
     """A report with other attributes, and without scope and facts."""
     pairs = list_([text_(key) + text_(value) for key, value in sorted(attributes.items())])
     numbers = struct.pack("<qqqQBB", event["time"], event["time_nano"], event["received"], event["sequence"], event["observation"], 0)
-    return bytes([1, event["kind"]]) + text_(event["action"]) + text_(event["actor_id"]) + pairs + text_("") + numbers
+    head: bytes = text_(event["action"]) + text_(event["actor_id"]) + pairs + text_("")
+    return bytes([1, event["kind"]]) + head + numbers
 
 
 def copy_report(space: Space, event: Event, position: int) -> None:
