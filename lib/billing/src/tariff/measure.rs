@@ -66,9 +66,12 @@ impl Quantity {
 
     /// Returns whether the lowest and the highest quantity differ.
     pub fn is_uncertain(&self, measure: &Measure) -> bool {
-        self.least != self.most && {
-            let (least, most) = self.in_units(measure);
-            least != most
+        match self.least.paused == self.most.paused {
+            true => self.least.running != self.most.running,
+            false => {
+                let (least, most) = self.in_units(measure);
+                least != most
+            }
         }
     }
 

@@ -2,7 +2,8 @@
 
 use super::source::{Heights, Source};
 use bytes::Bytes;
-use e2l_ledger::{Digest, StateKey};
+use e2l_ledger::proof::LogPageProof;
+use e2l_ledger::{Canonical, Digest, StateKey};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -50,12 +51,18 @@ impl<S: Source> Source for SharedPages<S> {
 
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, S::Error> {
         let fetch = self.source.log_page(chaincode, log, from, limit);
-        match (self.is_shared)(log) {
-            true => {
-                self.once((chaincode.to_owned(), log.to_vec(), from, limit), fetch)
-                    .await
-            }
-            false => fetch.await,
+        if !(self.is_shared)(log) {
+            return fetch.await;
+        }
+        let request = |limit| (chaincode.to_owned(), log.to_vec(), from, limit);
+        // A search has often fetched the log's last entry already.
+        let probe = self.kept().get(&request(1)).cloned();
+        let is_last = |page: &Bytes| {
+            LogPageProof::decode(page).is_ok_and(|page| page.positions().end >= page.head.length)
+        };
+        match probe.filter(|page| limit > 1 && is_last(page)) {
+            Some(page) => Ok(page),
+            None => self.once(request(limit), fetch).await,
         }
     }
 

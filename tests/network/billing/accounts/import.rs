@@ -97,7 +97,7 @@ fn an_import_names_each_bad_row_and_applies_all_or_nothing() {
 
 #[test]
 fn the_review_prices_what_nobody_pays_for() {
-    let Provider { network, first } = Provider::start(1);
+    let Provider { network, first } = Provider::start(3);
     let mut scenario = Scenario::on(network);
     let of = |project| [("com.docker.compose.project", project), (RESTATED, "daily")];
     let lives = [

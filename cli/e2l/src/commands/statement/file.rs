@@ -14,10 +14,16 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 /// The source of a [`FileReader`].
-pub(super) type FileSource = RecordingSource<SharedPages<LedgerClient>>;
+pub(super) type FileSource = RecordingSource<SharedPages<SharedPages<LedgerClient>>>;
 
 /// The beginnings of the names of the logs that the bills of many customers read.
 const SHARED_LOGS: [&[u8]; 4] = [b"plan/", b"reports/", b"heartbeats/", b"collectors/"];
+
+/// Returns a source for one file. A statement reads its owners' logs as of several heights, and searches them each time.
+fn source_of(shared: &SharedPages<LedgerClient>) -> FileSource {
+    let is_of_owner = |log: &[u8]| log.starts_with(b"owner/") || log.starts_with(b"incomplete/");
+    RecordingSource::new(SharedPages::new(shared.clone(), is_of_owner))
+}
 
 /// Reads from peers, and keeps every proof for a statement's file. It knows only the genesis at first, like
 /// the person who will verify that file.
@@ -31,7 +37,7 @@ impl<'a> FileReader<'a> {
     pub fn new(session: &'a Session) -> CliResult<Self> {
         let is_shared = |log: &[u8]| SHARED_LOGS.iter().any(|start| log.starts_with(start));
         let shared = SharedPages::new(session.client().clone(), is_shared);
-        let verifier = Verifier::new(RecordingSource::new(shared.clone()), session.fresh_anchor());
+        let verifier = Verifier::new(source_of(&shared), session.fresh_anchor());
         let verifier = session.since_checkpoint(verifier)?;
         Ok(Self {
             verifier,
@@ -43,7 +49,7 @@ impl<'a> FileReader<'a> {
     /// Returns a reader for another file. Both get the same pages of the logs that all bills read.
     pub fn another(&self) -> Self {
         Self {
-            verifier: self.verifier.of(RecordingSource::new(self.shared.clone())),
+            verifier: self.verifier.of(source_of(&self.shared)),
             shared: self.shared.clone(),
             session: self.session,
         }
