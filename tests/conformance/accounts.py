@@ -137,8 +137,8 @@ def versions_of(handle: str, changes: list[Json], plans: dict[str, list[Publishe
             for moment in sorted(moment for moment in moments if since <= moment < min(until, end)):
                 published = applying(plans[name], moment)
                 assert published, f"the plan {name} has not begun"
-                taxes = None if terms.taxes is None else [(tax["name"], Fraction(tax["percent"])) for tax in terms.taxes]
-                if (now := (name, published.version.number, terms.owners, Fraction(terms.discount), taxes)) != before:
+                discount = Fraction(terms.discount) and terms.discount
+                if (now := (name, published.version.number, terms.owners, discount, terms.taxes)) != before:
                     number, before = number + 1, now
                     yield AccountVersion(handle, number, published, terms, moment, stint)
 
@@ -195,7 +195,7 @@ class Account(Exchange):
         owners = {owner for one in changes for owner in one.get("add", [])}
         if (len(changes) > MAX_CHANGES or len(owners) > MAX_OWNERS or "plan" not in min(changes, key=lambda one: one["from_nano"])
                 or not all(map(OWNER.fullmatch, change.get("add", []) + change.get("remove", [])))
-                or not 0 <= Fraction(change.get("discount", 0)) <= 100):
+                or set(change.get("add", [])) & set(change.get("remove", [])) or not 0 <= Fraction(change.get("discount", 0)) <= 100):
             return False
         if name := change.get("plan"):
             plan = self.plans.get(name) or read_plan(self.ledger, self.issuer, name, entry.height, self.last_height)
@@ -243,8 +243,8 @@ class Account(Exchange):
         added = next(at for at, (_, deed, fields) in enumerate(self.heard, 1) if deed == "change" and owner in fields.get("add", []))
         return any(self.foreign(owner, count) for count in range(added, len(self.heard) + 1))
 
-    def view(self, ledger: Ledger, issue: Issue, actor: str, height: int, closing: int = EVER) -> View:
-        return AccountView(ledger, self, issue, actor, height, closing)
+    def view(self, ledger: Ledger, issue: Issue, actor: str, height: int, closing: int = EVER, later: View | None = None) -> View:
+        return AccountView(ledger, self, issue, actor, height, closing, later)
 
 
 # --- Hand-overs ---------------------------------------------------------------------------------------------
@@ -261,12 +261,15 @@ def date_of(event: Event) -> int:
 class AccountView(View):
     """What an account's computation reads."""
 
-    def __init__(self, ledger: Ledger, account: Account, issue: Issue, actor: str, height: int, closing: int) -> None:
-        self.account = account
+    def __init__(self, ledger: Ledger, account: Account, issue: Issue, actor: str, height: int, closing: int, later: View | None) -> None:
+        self.account, self.later = account, later
         super().__init__(ledger, account, issue, actor, height, closing)
 
     def earliest(self, issue: Issue) -> int:
         return max(super().earliest(issue), issue.versions[0].since)
+
+    def required_histories(self, owner: str) -> set[tuple[str, str]]:
+        return self.later.histories[owner] if self.later and self.account.is_handed_over(owner) else set()
 
     def may_read_owners(self) -> bool:
         return True

@@ -251,10 +251,12 @@ class Computation:
         return [self.exchange.view(self.ledger, issue, actor, height, closing) for actor in actors]
 
     def corrections_at(self, height: int) -> list[Correction]:
-        def lines_at(issue: Issue, at: int) -> list[Line]:
-            return rules.lines_of(issue, [one for view in self.read(issue, at, issue.closing()) for one in view.containers])
+        def lines_at(issue: Issue, before: int) -> list[list[Line]]:
+            now = self.read(issue, height, issue.closing())
+            earlier = [self.exchange.view(self.ledger, issue, view.actor, before, issue.closing(), view) for view in now]
+            return [rules.lines_of(issue, [one for view in views for one in view.containers]) for views in (earlier, now)]
 
-        return list(rules.corrections_of(self.issue, height, self.has_other_exclusions(height), lines_at))
+        return list(rules.corrections_of(self.issue, self.has_other_exclusions(height), lines_at))
 
     def amounts(self, lines: list[Line]) -> list[tuple[Version, Fraction]]:
         corrections = [(one.now.version, one.now.amount - one.before.amount) for one in self.corrections]

@@ -372,7 +372,8 @@ class Exchange:
         """A statement's `tariff_version`, and the fields after its `invoice`."""
         return issue.versions[-1].number, {}
 
-    def view(self, ledger: Ledger, issue: Issue, actor: str, height: int, closing: int = EVER) -> "View":
+    def view(self, ledger: Ledger, issue: Issue, actor: str, height: int, closing: int = EVER, later: "View | None" = None) -> "View":
+        """`later` is the view of the same statement with which a correction compares this one."""
         return View(ledger, self, issue, actor, height, closing)
 
     def hear(self, deed: str, fields: Json, entry: Entry) -> None:
@@ -810,6 +811,7 @@ class View:
         self.range_start = self.since - 3 * DAY
         self.collectors: dict[str, Collector] = {}
         self.recordings: dict[tuple[str, str], list[Recording]] = {}  # by collector and id
+        self.histories: dict[str, set[tuple[str, str]]] = defaultdict(set)  # those that are read for each owner's log
         current = [version for version, after in pairwise(issue.versions) if after.since > self.since] + [issue.versions[-1]]
         selectors = list(dict.fromkeys(selector for version in current for selector in version.selectors))
         named = [owner_of(selector) for selector in selectors]
@@ -818,8 +820,9 @@ class View:
         for selector, owner in zip(selectors, named, strict=True):
             if owners.get(owner or "") is None:
                 self.read_index(selector)
-        for events in owners.values():
-            self.read_range(events or [])
+        for owner, events in owners.items():
+            if events is not None:
+                self.read_range(owner, events)
         grouped = defaultdict(list)
         for recording in sorted((one for found in self.recordings.values() for one in found), key=lambda one: one.read[0].place):
             grouped[recording.id, recording.created].append(recording)
@@ -841,6 +844,9 @@ class View:
 
     def may_read_owners(self) -> bool:
         return not self.ledger.agreed(OWNER_LABEL, self.height)
+
+    def required_histories(self, owner: str) -> set[tuple[str, str]]:
+        return set()
 
     def labelled_days(self) -> list[Span]:
         """When the owners' label takes a container from its project."""
@@ -934,7 +940,8 @@ class View:
                 history = self.history(f"container/{actor}/{name}/{container}")
                 self.add(self.collector_from_history(f"{actor}/{name}"), history, is_history=True)
 
-    def read_range(self, owned: list[Event]) -> None:
+    def read_range(self, owner: str, owned: list[Event]) -> None:
+        histories = self.histories[owner] = set(self.required_histories(owner))
         found: dict[str, dict[str, list[Event]]] = defaultdict(lambda: defaultdict(list))
         for event in owned:
             if event.collector not in self.collectors:
@@ -950,11 +957,15 @@ class View:
                 is_started = first and first.action == "start" and not first.is_inferred and first.resources is not None
                 is_begun = is_alone and (was_running or is_started and not counts_containers)
                 is_described = first and "image" in first.attributes and not first.has("missing") and first.own("image_labels") != "unread"
-                is_only_id = any(event.is_only_id for event in events)
+                is_only_id = (name, container) in histories or any(event.is_only_id for event in events)
                 if not is_only_id and (first and first.action == "create" or is_begun and is_described):
                     self.add(self.collectors[name], events, is_history=False)
                 elif is_only_id or is_begun or not is_alone or any(event.block >= self.since for event in told):
-                    self.add(self.collectors[name], self.history(f"container/{name}/{container}"), is_history=True)
+                    histories.add((name, container))
+        for name, container in sorted(histories):
+            if name not in self.collectors:
+                self.collectors[name] = self.collector_from_range(name)
+            self.add(self.collectors[name], self.history(f"container/{name}/{container}"), is_history=True)
 
     def read_all_collectors(self) -> None:
         names = [entry.value.decode().replace("/collector/", "/", 1) for entry in self.log(f"collectors/{self.actor}")]

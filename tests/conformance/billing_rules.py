@@ -378,12 +378,12 @@ def corrected(issue: proofs.Issue, has_other_exclusions: bool) -> list[proofs.Is
     return [one for one in issue.earlier if has_other_exclusions or one.closing() > (issue.earlier[-1].block or EVER)]
 
 
-def corrections_of(issue: proofs.Issue, height: int, has_other_exclusions: bool,
-                   lines_at: Callable[[proofs.Issue, int], list[Line]]) -> Iterator[Correction]:
-    """`lines_at` computes a statement as of a height, without the blocks after its closing."""
+def corrections_of(issue: proofs.Issue, has_other_exclusions: bool,
+                   lines_at: Callable[[proofs.Issue, int], list[list[Line]]]) -> Iterator[Correction]:
+    """`lines_at` computes a statement as of an earlier height and as of now, without the blocks after its closing."""
     for earlier in corrected(issue, has_other_exclusions):
         proofs.require(earlier.json["rules"] == 2, "it corrects a statement of other rules than 2")
-        pairs = enumerate(zip(lines_at(earlier, issue.earlier[-1].json["height"]), lines_at(earlier, height), strict=True), 1)
+        pairs = enumerate(zip(*lines_at(earlier, issue.earlier[-1].json["height"]), strict=True), 1)
         yield from (Correction(earlier.json["number"], number, old, new) for number, (old, new) in pairs if old.amount != new.amount)
 
 

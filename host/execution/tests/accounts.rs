@@ -8,8 +8,8 @@ use crate::private_bills::{assert_complete, decoded, one_euro, with};
 use e2l_billing::contract::{Extra, Issued, Tariff, TariffAction, Unit};
 use e2l_billing::{Statement, StatementFile};
 use e2l_event::labels::OWNER;
-use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, LogPageProof};
+use e2l_ledger::{Canonical, LogEntry};
 use e2l_query::{InvalidBill, ReasonKind, verify_bill};
 use e2l_reader::Answers;
 use e2l_usage::DAY;
@@ -330,52 +330,66 @@ fn a_former_holders_next_bill_has_nothing_of_its_successor() {
     });
 }
 
+/// Returns the file with only some entries of the owners' logs.
+fn keeping(file: &StatementFile, is_kept: impl Fn(&LogEntry) -> bool) -> StatementFile {
+    type Pages = BTreeMap<(String, Vec<u8>, u64), Vec<u8>>;
+    let (mut pages, no_changes): (Pages, u32) =
+        borsh::from_slice(&borsh::to_vec(&file.answers().unwrap()).unwrap()).unwrap();
+    for (_, page) in Vec::from_iter(pages.extract_if(.., |name, _| name.1.starts_with(b"owner/"))) {
+        let page = LogPageProof::decode(&page).unwrap();
+        let kept = Vec::from_iter(page.log_entries().filter(&is_kept).map(|entry| entry.position));
+        for run in kept.chunk_by(|one, next| one + 1 == *next) {
+            let part = page.narrowed(run[0]..run[0] + run.len() as u64).unwrap();
+            pages.insert(
+                (part.chaincode.clone(), part.log.clone(), part.from),
+                part.encode(),
+            );
+        }
+    }
+    let answers = Answers::from_whole(&borsh::to_vec(&(pages, no_changes)).unwrap()).unwrap();
+    StatementFile::new(file.statement.clone(), &answers, &[]).unwrap()
+}
+
+/// No verifier computes a higher total than the file's own.
+fn assert_not_raised(hosting: &Hosting, file: &StatementFile) {
+    let total = |statement: &Statement| e2l_billing::parse_exact(&statement.total).unwrap();
+    let anchor = Arc::new(Anchor::checked(&hosting.genesis_file().genesis));
+    match block_on(verify_bill(file, "", anchor, None)) {
+        Err(InvalidBill::Other(other)) => assert!(total(&other) <= total(&file.statement), "{}", other.total),
+        Err(error) => assert!(error.to_string().contains("do not include"), "{error}"),
+        Ok(_) => {}
+    }
+}
+
 #[test]
-fn an_entry_that_is_left_out_of_a_shared_log_never_raises_a_bill() {
+fn an_entry_that_is_left_out_of_a_shared_log_prolongs_no_run() {
     deep(|| {
         let mut hosting = lent_for_two_weeks();
         hosting.submit(
             Host::First,
             &life("stopped", hosting.now - HOUR, hosting.now)[..3],
         );
-        hosting.start("restarted");
-        hosting.submit(
-            Host::First,
-            &[of_run("restarted", "die", (hosting.now, hosting.now))],
-        );
         hosting.about("a").wait_until(month(1) + HOUR);
         let whole = hosting.file(month(1));
-        let total = |statement: &Statement| e2l_billing::parse_exact(&statement.total).unwrap();
-        let anchor = || Arc::new(Anchor::checked(&hosting.genesis_file().genesis));
-        type Pages = BTreeMap<(String, Vec<u8>, u64), Vec<u8>>;
-        let (pages, no_changes): (Pages, u32) =
-            borsh::from_slice(&borsh::to_vec(&whole.answers().unwrap()).unwrap()).unwrap();
-        let mut tried = 0;
-        for (name, page) in pages.iter().filter(|(name, _)| name.1.starts_with(b"owner/")) {
-            let page = LogPageProof::decode(page).unwrap();
-            for left_out in page.positions() {
-                let mut cut = pages.clone();
-                cut.remove(name);
-                for part in [page.from..left_out, left_out + 1..page.positions().end] {
-                    let part = page.narrowed(part).filter(|part| !part.entries.is_empty());
-                    cut.extend(part.map(|part| ((name.0.clone(), name.1.clone(), part.from), part.encode())));
-                }
-                let cut = Answers::from_whole(&borsh::to_vec(&(cut, no_changes)).unwrap()).unwrap();
-                let file = StatementFile::new(whole.statement.clone(), &cut, &[]).unwrap();
-                match block_on(verify_bill(&file, "", anchor(), None)) {
-                    Err(InvalidBill::Other(other)) => {
-                        assert!(total(&other) <= total(&whole.statement), "{left_out}")
-                    }
-                    Err(error) => assert!(
-                        error.to_string().contains("do not include"),
-                        "{left_out}: {error}"
-                    ),
-                    Ok(_) => {}
-                }
-                tried += 1;
-            }
+        for left_out in 0..150 {
+            assert_not_raised(&hosting, &keeping(&whole, |entry| entry.position != left_out));
         }
-        assert!(tried > 70, "{tried}");
+    });
+}
+
+#[test]
+fn a_container_that_is_left_out_up_to_the_previous_bill_is_not_billed_again() {
+    deep(|| {
+        let mut hosting = lent_for_two_weeks();
+        let previous = hosting.about("a").issue(month(1)).height;
+        hosting.wait_until(month(2) + HOUR);
+        let web = of_run("web", "start", (0, 0)).actor_id;
+        let is_hidden = |entry: &LogEntry| {
+            entry.provenance.height <= previous && String::from_utf8_lossy(&entry.value).contains(&web)
+        };
+        let whole = hosting.file(month(2));
+        let cut = keeping(&whole, |entry| !is_hidden(entry));
+        assert_not_raised(&hosting, &cut);
     });
 }
 

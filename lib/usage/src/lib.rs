@@ -67,7 +67,9 @@ pub use collector::gaps::HostGap;
 pub use collector::host::Host;
 pub use collector::recorder::Recorder;
 pub use collector::watch::Watch;
-pub use gather::gatherer::{EVENTS_CONTRACT, ForeignTimes, Gathered, Gatherer, Question, Route};
+pub use gather::gatherer::{
+    EVENTS_CONTRACT, ForeignTimes, Gathered, Gatherer, Question, Route, SharedHistories,
+};
 pub use gather::lookup::{Lookup, Match, Meaning};
 pub use gather::running::{Running, RunningNow};
 pub use gather::search::{Object, Objects};

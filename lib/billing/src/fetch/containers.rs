@@ -14,7 +14,7 @@ use e2l_ledger::event::labels::OWNER;
 use e2l_reader::{Source, actor_of};
 use e2l_usage::{
     EVENTS_CONTRACT, Excluded, Filter, ForeignTimes, Gathered, Gatherer, Interval, Key, Question, Route,
-    label_days,
+    SharedHistories, label_days,
 };
 use std::collections::BTreeSet;
 
@@ -35,6 +35,8 @@ pub(super) struct LedgerView {
     pub route: Option<Route>,
     /// For an account, when its owners are other customers'.
     pub foreign: Option<ForeignTimes>,
+    /// The histories to read even if a file leaves their entries out of such an owner's log.
+    pub required: SharedHistories,
 }
 
 impl LedgerView {
@@ -49,6 +51,7 @@ impl LedgerView {
             listed_nano: i64::MAX,
             route: None,
             foreign: record.is_account().then(|| record.foreign_times_at(height)),
+            required: SharedHistories::new(),
         }
     }
 }
@@ -114,6 +117,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
             listed_nano: i64::MAX,
             route: Some(Route::Indexes),
             foreign: None,
+            required: SharedHistories::new(),
         };
         self.read(vec![terms.clone()], &view).await
     }
@@ -146,7 +150,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
             .up_to(view.height)
             .closed_at(view.closed_nano)
             .listed_by(view.listed_nano)
-            .sharing(view.foreign.clone().unwrap_or_default())
+            .sharing(view.foreign.clone().unwrap_or_default(), view.required.clone())
             .excluding(view.excluded.iter().map(excluded_events).collect())
     }
 

@@ -315,12 +315,19 @@ impl<S: Source> Fetcher<'_, S> {
                 closed_nano,
                 ..LedgerView::new(record, height, time.from)
             };
-            let before = self
-                .read(versions.clone(), &view(previous.height, closed_nano))
-                .await?;
             let now = self
                 .read(versions.clone(), &view(new.height, closed_nano))
                 .await?;
+            // Otherwise a file could hide a container up to the previous statement, and bill it again as a correction.
+            let mut earlier_view = view(previous.height, closed_nano);
+            for (owner, ids) in now.gathered.iter().flat_map(|one| &one.shared_histories) {
+                earlier_view
+                    .required
+                    .entry(owner.clone())
+                    .or_default()
+                    .extend(ids.iter().cloned());
+            }
+            let before = self.read(versions.clone(), &earlier_view).await?;
             let is_behind = |gathered: &Gathered| {
                 gathered
                     .watches()

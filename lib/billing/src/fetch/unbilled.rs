@@ -75,6 +75,7 @@ impl<S: Source> Fetcher<'_, S> {
             listed_nano: i64::MAX,
             route: Some(Route::Doubtful),
             foreign: evidence.account.as_ref().map(|_| Default::default()),
+            required: Default::default(),
         };
         let doubtful = self.read(recordings.versions.clone(), &view).await?;
         Ok(doubtful.with_doubtful_labels(parameters.time))

@@ -17,7 +17,7 @@ use e2l_ledger::event::logs::{Index, Owner};
 use e2l_ledger::proof::FinalHeader;
 use e2l_reader::{MemoryUse, Source, Unproven, VerifiedCache, Verifier, actor_of, actors_of};
 use futures::lock::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
 /// The default name of the events contract.
@@ -65,6 +65,9 @@ pub enum Route {
 /// For each owner whose log several customers share, the ascending times that are not the reader's customer's.
 pub type ForeignTimes = BTreeMap<Owner, Vec<Interval>>;
 
+/// For each such owner, some of its containers' ids, each with its collector.
+pub type SharedHistories = BTreeMap<Owner, BTreeSet<(Recorder, String)>>;
+
 /// What was read for a [`Question`], before its filter is applied.
 pub(super) struct Read {
     pub containers: Vec<Container>,
@@ -72,6 +75,7 @@ pub(super) struct Read {
     pub found: PeriodContainers,
     pub is_listed: bool,
     pub without_inventory: Vec<Recorder>,
+    pub shared_histories: SharedHistories,
 }
 
 /// The containers that a [`Question`] selects, with their collectors' reports.
@@ -100,6 +104,8 @@ pub struct Gathered {
     pub without_inventory: Vec<Recorder>,
     /// If [`Route::Owners`] has read no collector's history: the start of the question's period.
     pub private_since: Option<i64>,
+    /// The histories that were read because of an owner's log that several customers share.
+    pub shared_histories: SharedHistories,
     watches: BTreeMap<Recorder, Arc<Watch>>,
 }
 
@@ -193,6 +199,7 @@ pub struct Gatherer<'a, S> {
     pub(super) excluded: Vec<Excluded>,
     pub(super) route: Route,
     pub(super) foreign: ForeignTimes,
+    pub(super) required: SharedHistories,
     /// Whether to look for the containers that a collector has been unable to confirm since before the period.
     pub(super) finds_unconfirmed: bool,
     /// The memory that the current question holds, counted against the read limit.
@@ -229,6 +236,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             excluded: Vec::new(),
             route: Route::Indexes,
             foreign: ForeignTimes::new(),
+            required: SharedHistories::new(),
             finds_unconfirmed: true,
             memory: verifier.memory(),
             progress,
@@ -285,9 +293,14 @@ impl<'a, S: Source> Gatherer<'a, S> {
         Self { route, ..self }
     }
 
-    /// Makes [`Route::Owners`] pass over the events of other customers' times, and keep them out of a bill.
-    pub fn sharing(self, foreign: ForeignTimes) -> Self {
-        Self { foreign, ..self }
+    /// Makes [`Route::Owners`] pass over the events of other customers' times, and keep them out of a bill. The
+    /// `required` histories are read, whatever the logs have.
+    pub fn sharing(self, foreign: ForeignTimes, required: SharedHistories) -> Self {
+        Self {
+            foreign,
+            required,
+            ..self
+        }
     }
 
     /// Returns the verifier through which the ledger is read.
@@ -328,6 +341,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             found,
             is_listed,
             without_inventory,
+            shared_histories,
         } = match of_owner {
             Some(read) => read,
             None => self.of_histories(question).await?,
@@ -363,6 +377,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             time_nano: as_of.1,
             is_listed,
             without_inventory,
+            shared_histories,
             private_since: is_private.then_some(question.period.from),
             watches,
         })
@@ -401,6 +416,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             found,
             is_listed,
             without_inventory,
+            shared_histories: SharedHistories::new(),
         })
     }
 

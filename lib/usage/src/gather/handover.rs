@@ -1,7 +1,7 @@
 //! Reads one customer's side of an owner's log that several have had in turn (docs/spec/accounts.md, "Hand-overs").
 //!
 //! A bill leaves out the entries of the other customers' times, and nothing proves what those are. So a container that a
-//! missing entry could concern is read from its history. Whatever else an issuer leaves out can only lower the bill.
+//! missing entry could concern is read from its history, and no time is billed in which a container did not run.
 
 use super::gatherer::Gatherer;
 use super::owners::{glance, named, subject};

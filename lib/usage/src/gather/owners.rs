@@ -183,7 +183,11 @@ impl<S: Source> Gatherer<'_, S> {
             }
         }
         self.memory.reset();
-        let (mut containers, mut lacking) = (Vec::new(), BTreeSet::new());
+        let (mut containers, mut lacking) =
+            (Vec::new(), self.required.get(&owner).cloned().unwrap_or_default());
+        for (recorder, _) in &lacking {
+            sorted.doubts.entry(recorder.clone()).or_default();
+        }
         for (id, recordings) in sorted.events {
             // Only histories show which collector has recorded a container first.
             let is_shared = recordings.len() > 1;
@@ -193,6 +197,7 @@ impl<S: Source> Gatherer<'_, S> {
                 .filter(|(_, entries)| entries.iter().any(is_listed))
             {
                 match (Extent::of(&entries, since, counts_containers)?, is_shared) {
+                    _ if lacking.contains(&(recorder.clone(), id.clone())) => {}
                     (Extent::Whole, _) | (Extent::Enough, false) => {
                         let found = whole(recorder.clone(), id.clone(), &entries, &BTreeSet::new())?;
                         containers.extend(self.tidied((&recorder, &id), entries, found)?);
@@ -202,6 +207,7 @@ impl<S: Source> Gatherer<'_, S> {
                 }
             }
         }
+        let shared_histories = foreign.map(|_| (owner, lacking.clone())).into_iter().collect();
         containers.extend(self.histories(lacking).await?);
         let watches = futures::stream::iter(sorted.doubts)
             .map(|(recorder, doubts)| self.private_watch(recorder, since, doubts));
@@ -211,6 +217,7 @@ impl<S: Source> Gatherer<'_, S> {
             found: PeriodContainers::within(question.period),
             is_listed: is_whole && before.is_none() && lacks_until == 0,
             without_inventory: Vec::new(),
+            shared_histories,
         }))
     }
 
