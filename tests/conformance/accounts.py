@@ -284,7 +284,7 @@ class AccountView(View):
         require(heads, f"the file has no page of the log {log!r}")
         counted = [entry for entry in shown if entry.height <= self.height and entry.block <= self.closing]
         entries = [entry for entry in counted if entry.block >= self.range_start]
-        foreign = self.account.foreign(owner, sum(height <= self.height for height, *_ in self.account.heard))
+        foreign = self.account.foreign(owner, sum(height <= (self.later or self).height for height, *_ in self.account.heard))
         if not foreign:
             before = counted[:len(counted) - len(entries)][-1:]
             begins = before[0].position + 1 if before else 0

@@ -175,7 +175,8 @@ class Era:
                 certain += earlier + [(start, self.alive(gap.until)) for start in inexact[-1:]]
                 earlier.append((gap.since, gap.until))
             doubt += [Doubt(*span, gap.reason) for span in minus([(gap.since, gap.until)], certain)]
-        unseen = [Doubt(-EVER, self.collector.first, "before the collector"), *self.collector.gaps]
+        first = self.collector.first
+        unseen = [Doubt(-EVER, first if first < EVER else -EVER, "before the collector"), *self.collector.gaps]
         self.doubt["pauses"] += [gap for gap in unseen if both(times([gap]), [(run.start, run.end) for run in self.runs])]
 
 

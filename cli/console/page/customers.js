@@ -3,9 +3,24 @@ import { state } from "./bills.js";
 import { command, count, h, link, name, note, numbers, share, table } from "./draw.js";
 import { ask } from "./reader.js";
 
-// The answer is null if the viewer has few customers.
+/** @typedef {{ tariff: string, number: number, total: string, currency: string, state: string }} Bill */
+
+/**
+ * The answer is null if the viewer has few customers.
+ * @param {number} listed
+ * @param {{ signal: AbortSignal, progress: (bytes: number) => void }} options
+ */
 export const askCustomers = (listed, options) => ask({ ask: "customers", listed, now: Date.now() }, options);
 
+/** @param {Bill[]} largest @returns {[string, (bill: Bill) => unknown, string?][]} */
+const columns = (largest) => [
+  ["Largest bills", (bill) => link(`/bills/${bill.tariff}/${bill.number}`, name(bill.tariff.split("/")[1]))],
+  ["State", (bill) => state(bill.state), "minor"],
+  ["Total", (bill) => [name(bill.total), ` ${bill.currency}`], "right"],
+  ["", (bill) => share(Number(bill.total), Number(largest[0].total)), "wide minor"],
+];
+
+/** @param {{ count: number, unbilled: number, month: string | null, bills: number, total: string, largest: Bill[] }} answer */
 export const customers = ({ count: all, unbilled, month, bills, total, largest }) => [
   numbers([
     month && [total, `billed for ${month}, with tax`],
@@ -15,11 +30,6 @@ export const customers = ({ count: all, unbilled, month, bills, total, largest }
     h("p", { class: "warn" }, `The month-end is due for ${count(unbilled, "customer")}.`),
     command("e2l statement draft --all"),
   ],
-  table([
-    ["Largest bills", (bill) => link(`/bills/${bill.tariff}/${bill.number}`, name(bill.tariff.split("/")[1]))],
-    ["State", (bill) => state(bill.state), "minor"],
-    ["Total", (bill) => [name(bill.total), ` ${bill.currency}`], "right"],
-    ["", (bill) => share(Number(bill.total), Number(largest[0].total)), "wide minor"],
-  ], largest, "No bill was issued yet."),
-  bills > largest.length && note(`These are ${largest.length} of ${bills.toLocaleString("en")}. \`e2l statement list\` has all.`),
+  table(columns(largest), largest, "No bill was issued yet."),
+  bills > largest.length && note(`These are ${largest.length} of ${bills.toLocaleString("en")}. `, h("code", {}, "e2l statement list"), " has all."),
 ];

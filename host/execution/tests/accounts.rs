@@ -330,6 +330,18 @@ fn a_former_holders_next_bill_has_nothing_of_its_successor() {
     });
 }
 
+#[test]
+fn a_hand_over_that_is_entered_after_a_bill_is_private_in_the_next() {
+    deep(|| {
+        let mut hosting = hourly();
+        hosting.wait_until(month(1) + 3 * DAY);
+        hosting.submit(Host::First, &life("job-of-b", hosting.now - HOUR, hosting.now));
+        hosting.issue(month(1));
+        hand_over(&mut hosting, "2027-03-02", ["a", "b"]);
+        assert!(!decoded(&issued_file(hosting.about("a"), month(2))).contains("job-of-b"));
+    });
+}
+
 /// Returns the file with only some entries of the owners' logs.
 fn keeping(file: &StatementFile, is_kept: impl Fn(&LogEntry) -> bool) -> StatementFile {
     type Pages = BTreeMap<(String, Vec<u8>, u64), Vec<u8>>;

@@ -170,6 +170,26 @@ fn a_bill_has_nothing_of_other_customers_and_no_address() {
 }
 
 #[test]
+fn a_lone_container_counts_as_its_host_at_most() {
+    deep(|| {
+        let mut tariff = one_euro(&[Unit::GibHour]);
+        tariff.lines[0].paused = "3".to_owned();
+        let mut hosting = Hosting::with(tariff);
+        hosting.wait_until(month(0));
+        hosting.report(
+            Host::First,
+            "engine",
+            &[("host", "host-1"), ("cpus", "1"), ("memory", "2147483648")],
+        );
+        hosting.start("web");
+        hosting.submit(Host::First, &[of_run("web", "pause", (0, month(0)))]);
+        hosting.now += HOUR;
+        hosting.report(Host::First, "heartbeat", &[]);
+        assert_eq!(hosting.file(hosting.now).statement.total, "2.00");
+    });
+}
+
+#[test]
 fn only_the_run_that_a_heartbeat_names_is_unconfirmed() {
     deep(|| {
         let mut hosting = Hosting::with(one_euro(&[Unit::Hour]));

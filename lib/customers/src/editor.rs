@@ -141,38 +141,68 @@ impl Editor {
         ))
     }
 
-    /// Opens an account, or changes what differs from the request.
+    /// Like [`beginning`](Self::beginning), but not before the account's own.
+    fn beginning_within(&self, handle: &str, request: &Request) -> Result<(i64, String), Refused> {
+        match (self.beginning(handle, request)?, self.since(handle)) {
+            ((nano, _), first) if nano < first => Ok((first, self.day(handle, first)?)),
+            (beginning, _) => Ok(beginning),
+        }
+    }
+
+    /// Opens an account, or changes what differs from the request. An account that begins later than the request gets the
+    /// change from its first day.
     ///
     /// # Errors
     /// The request is malformed, or the contract would refuse it.
     pub fn edit(&mut self, handle: &str, request: &Request) -> Result<(), Refused> {
-        let beginning = self.beginning(handle, request)?;
+        let beginning = self.beginning_within(handle, request)?;
         self.edit_from(handle, request, beginning)
     }
 
-    /// Changes every account that has not ended by the request's day.
+    /// Changes every account that has not ended by the request's day. New taxes replace only those that most accounts have.
+    /// Returns the accounts that keep others.
     ///
     /// # Errors
     /// As for [`edit`](Self::edit), with the handle.
-    pub fn edit_all(&mut self, request: &Request) -> Result<(), (String, Refused)> {
-        let each = self.batch.accounts.records.iter();
-        for (handle, until) in
-            Vec::from_iter(each.map(|(handle, record)| (handle.clone(), record.exchange.until_nano)))
-        {
-            let edited = self.beginning(&handle, request).and_then(|mut beginning| {
-                // An account that begins later gets the change from its first day.
-                if beginning.0 < self.since(&handle) {
-                    let first = self.since(&handle);
-                    beginning = (first, self.day(&handle, first)?);
+    pub fn edit_all(&mut self, request: &Request) -> Result<Vec<String>, (String, Refused)> {
+        let (mut open, mut counts) = (Vec::new(), Vec::<(Vec<Tax>, usize)>::new());
+        for (handle, record) in &self.batch.accounts.records {
+            let of_it = |why| (handle.clone(), why);
+            let beginning = self.beginning_within(handle, request).map_err(of_it)?;
+            let terms = self.terms(handle, beginning.0);
+            let plan = self
+                .batch
+                .accounts
+                .plan_at(&terms.plan.unwrap_or_default(), beginning.0)
+                .map_err(of_it)?;
+            if record.exchange.until_nano.is_none_or(|until| beginning.0 < until) {
+                let taxes = terms.taxes.unwrap_or(plan.tariff.taxes);
+                match counts.iter_mut().find(|(known, _)| *known == taxes) {
+                    Some((_, count)) => *count += 1,
+                    None => counts.push((taxes.clone(), 1)),
                 }
-                match until.is_none_or(|until| beginning.0 < until) {
-                    true => self.edit_from(&handle, request, beginning),
-                    false => Ok(()),
-                }
-            });
+                open.push((handle.clone(), beginning, taxes));
+            }
+        }
+        // Even if most customers are exempt, a new rate is not meant for them.
+        let usual = counts
+            .into_iter()
+            .max_by_key(|(taxes, count)| (!taxes.is_empty(), *count));
+        let (mut keeping, without_taxes) = (
+            Vec::new(),
+            Request {
+                taxes: None,
+                ..request.clone()
+            },
+        );
+        for (handle, beginning, taxes) in open {
+            let is_usual = usual.as_ref().is_some_and(|(usual, _)| *usual == taxes);
+            let keeps = !is_usual && request.taxes.as_ref().is_some_and(|new| *new != taxes);
+            keeping.extend(keeps.then(|| handle.clone()));
+            let edited = self.edit_from(&handle, if keeps { &without_taxes } else { request }, beginning);
             edited.map_err(|why| (handle, why))?;
         }
-        Ok(())
+        Ok(keeping)
     }
 
     /// Returns the day of a moment in the time zone of an account's plan.
@@ -330,7 +360,11 @@ pub fn in_words(change: &AccountChange, fields: &DetailFields) -> String {
             .filter(|taxes| taxes.is_empty())
             .map(|_| "no taxes".to_owned()),
     );
-    parts.extend(fields.given().map(|(name, _)| name.to_owned()));
+    parts.extend(fields.given().map(|(field, text)| match (field, text) {
+        (_, "") => format!("no {field}"),
+        ("name", name) => format!("“{name}”"),
+        _ => field.to_owned(),
+    }));
     if change.details.is_some() && fields.given().next().is_none() {
         parts.push("details".to_owned());
     }

@@ -57,7 +57,7 @@ pub enum CustomerCommand {
         /// The accounts' handles
         #[arg(value_name = "HANDLE", required_unless_present = "all")]
         handles: Vec<String>,
-        /// Change every account that has not ended by that day, as for a new tax rate
+        /// Change every account that has not ended by that day. --tax replaces only the taxes that most of them have
         #[arg(long, conflicts_with = "handles")]
         all: bool,
         /// Move it to this plan
@@ -130,6 +130,10 @@ fn refused(handle: &str, why: &str) -> CliError {
             rest.split(' ').next().unwrap_or_default(),
             quoted(owner)
         ),
+        None if why.contains("billed already") => format!(
+            "name a later day: `e2l customer show {}` has the last billed one",
+            quoted(handle)
+        ),
         None => "correct the command; nothing was changed".to_owned(),
     };
     CliError::refused(quoted(format!("{handle}: {why}")), next)
@@ -155,9 +159,17 @@ async fn change(session: &Session, handles: &[String], request: e2l_customers::R
         accounts::find(&editor.batch.accounts, handle)?;
     }
     match handles {
-        [] => editor
-            .edit_all(&request)
-            .map_err(|(handle, why)| refused(&handle, &why))?,
+        [] => {
+            let keeping = editor
+                .edit_all(&request)
+                .map_err(|(handle, why)| refused(&handle, &why))?;
+            if !keeping.is_empty() {
+                session.warn(&format!(
+                    "these have other taxes than most, and keep them: {}",
+                    keeping.join(" ")
+                ));
+            }
+        }
         some => some
             .iter()
             .try_for_each(|handle| editor.edit(handle, &request).map_err(|why| refused(handle, &why)))?,

@@ -313,6 +313,8 @@ impl<S: Source> Fetcher<'_, S> {
             let view = |height, closed_nano| LedgerView {
                 rules: earlier.rules,
                 closed_nano,
+                // A hand-over may have been entered after the previous statement.
+                foreign: record.is_account().then(|| record.foreign_times_at(new.height)),
                 ..LedgerView::new(record, height, time.from)
             };
             let now = self

@@ -35,7 +35,7 @@ impl Sums {
 pub struct Dates {
     /// The day of issue.
     pub issued: String,
-    /// The due date, if it is an invoice.
+    /// The due date, if it is an invoice that asks for payment.
     pub due: Option<String>,
     /// The first day of its period.
     pub first: String,
@@ -52,6 +52,7 @@ impl Record {
                     since_nano,
                     until_nano,
                     rules,
+                    total,
                     ..
                 },
                 said,
@@ -65,7 +66,9 @@ impl Record {
         let invoice = invoice(Rules::of(*rules)?, &versions, &last.tariff);
         Some(Dates {
             issued: day(said.time_nano),
-            due: invoice.and_then(|invoice| days_later(&day(said.time_nano), invoice.due_days)),
+            due: invoice
+                .filter(|_| !total.starts_with('-'))
+                .and_then(|invoice| days_later(&day(said.time_nano), invoice.due_days)),
             first: day(*since_nano),
             last: day(until_nano - 1),
         })

@@ -111,8 +111,11 @@ fn the_review_prices_what_nobody_pays_for() {
         network: scenario.network,
         first,
     };
-    provider.says(&provider.import(&["a,basic,shop,FIRST,,"]));
-    let review = provider.json("statement draft --all --until now");
+    provider.says(&provider.import(&["a,basic,shop,FIRST,Example,"]));
+    let review = provider.json(&format!(
+        "statement draft --all --until {}",
+        jiff::Timestamp::now()
+    ));
     let attention = review["attention"]
         .as_array()
         .unwrap()
@@ -136,6 +139,12 @@ fn a_backup_has_the_details_and_a_bill_waits_for_them() {
     provider.is_refused(
         &format!("peer backup {}", provider.path("second").display()),
         "NOT your customers' details",
+    );
+
+    provider.says("customer add c --plan basic --name Newcomer");
+    provider.is_refused(
+        &format!("peer backup {}", provider.path("third").display()),
+        "those of 1 are not",
     );
 
     let month_end = format!("statement issue --all --out {}", bills.display());
@@ -168,4 +177,84 @@ fn a_backup_has_the_details_and_a_bill_waits_for_them() {
         String::from_utf8_lossy(&found.stdout).trim(),
         provider.customers_file().to_str().unwrap()
     );
+}
+
+#[test]
+fn a_change_touches_only_what_was_meant() {
+    let provider = Provider::start(1);
+    let rows = [
+        "a,basic,shop,LATER,Erika,",
+        "b,basic,blog,FIRST,Max,",
+        "b,pro,blog,LATER,,",
+        "exempt,basic,wiki,FIRST,Ida,",
+    ];
+    provider.says(&provider.import(&rows));
+    provider.says(&format!(
+        "customer change exempt --tax none --from {}",
+        provider.first
+    ));
+    assert!(
+        provider
+            .says("customer change --all --tax VAT=20")
+            .contains("keep them: exempt")
+    );
+    provider.says(&format!(
+        "customer change a --discount 10 --from {}",
+        provider.first
+    ));
+    let listed = provider.json("customer list");
+    assert_eq!(listed[0]["from"], provider.day(1, 1).to_string());
+    assert_eq!(
+        (&listed[1]["name"], &listed[1]["taxes"][0]["percent"]),
+        (&"Max".into(), &"20".into())
+    );
+    assert_eq!(listed[2]["taxes"], serde_json::json!([]));
+}
+
+#[test]
+fn a_repeated_month_end_writes_what_is_missing_or_only_a_draft() {
+    let provider = Provider::start(1);
+    provider.says(&provider.import(&["gone,basic,shop,FIRST,Erika,", "stays,basic,blog,FIRST,,"]));
+    provider.says(&format!("customer end gone {}", provider.day(0, 20)));
+    let [gone, stays] = ["gone-1.html", "stays-1.html"].map(|name| provider.path(name));
+    provider.says(&format!(
+        "statement draft --customer stays --month last --out {}",
+        stays.display()
+    ));
+    let (draft, month_end) = (
+        std::fs::read(&stays).unwrap(),
+        format!("statement issue --all --out {}", provider.path("").display()),
+    );
+    provider.says("customer charge stays 40.00 Migration");
+    assert!(provider.says(&month_end).contains("Look at no name (1)"));
+    std::fs::remove_file(&gone).unwrap();
+    std::fs::write(&stays, draft).unwrap();
+    assert!(provider.says(&month_end).contains("0 issued now, 2 before"));
+    assert!(gone.exists() && std::fs::read_to_string(stays).unwrap().contains("Migration"));
+}
+
+#[test]
+fn the_journal_reverses_a_cancelled_bill_and_a_refund_asks_for_no_payment() {
+    let provider = Provider::start(1);
+    provider.says(&provider.import(&["a,basic,shop,LATER,Erika,"]));
+    let month_end = format!("statement issue --all --out {}", provider.path("").display());
+    provider.says(&month_end);
+    provider.says("statement cancel provider/a/1");
+    provider.says("customer credit a 15.00 Goodwill");
+    assert!(provider.says(&month_end).contains("you owe it 11.90 EUR"));
+    let read = |name| std::fs::read_to_string(provider.path(name)).unwrap();
+    let journal = read("journal.csv");
+    let sums = journal
+        .lines()
+        .map(|row| Vec::from_iter(row.split(',').skip(9)).join(" "));
+    assert_eq!(
+        Vec::from_iter(sums),
+        [
+            "net tax VAT 19% total",
+            "5.00 0.95 5.95",
+            "-5.00 -0.95 -5.95",
+            "-10.00 -1.90 -11.90"
+        ]
+    );
+    assert!(read("a-1.html").contains(" due on ") && !read("a-2.html").contains(" due on "));
 }

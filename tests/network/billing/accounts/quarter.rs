@@ -77,11 +77,20 @@ impl Company {
         }
         let end = self.nano(month + 1, 1);
         for (lines, number) in self.recordings.iter_mut().zip(3..) {
+            // A replay's open runs count up to its last event.
+            let actor = json!({ "ID": made_up_id(&format!("{number}-{month}")), "Attributes": { "image": "alpine" } });
+            lines.push((
+                end,
+                format!(
+                    "{}\n",
+                    json!({ "Type": "container", "Action": "create", "Actor": actor, "timeNano": end })
+                ),
+            ));
             lines.sort();
             let text = String::from_iter(
                 lines
                     .iter()
-                    .filter(|(nano, _)| *nano < end)
+                    .filter(|(nano, _)| *nano <= end)
                     .map(|(_, line)| &**line),
             );
             let source = format!("replay:{}", self.provider.file(&format!("{number}.jsonl"), text));
@@ -296,12 +305,12 @@ fn assert_books_agree(company: &Company, end: &str) {
         "usage --by project --since {} --until {end}",
         provider.first
     ));
-    assert_eq!(
-        billed,
-        exact(&usage["total"]["run_seconds"]),
-        "{}",
-        usage["total"]
-    );
+    let used = usage
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|group| exact(&group["run_seconds"]));
+    assert_eq!(billed, used.sum());
 
     let journal = std::fs::read_to_string(provider.path("bills/journal.csv")).unwrap();
     let totals = journal

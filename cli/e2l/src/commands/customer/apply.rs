@@ -51,10 +51,13 @@ pub async fn check(session: &Session, batch: &Batch) -> CliResult<Vec<(String, S
             .iter()
             .filter_map(|owner| Filter::parse(owner).ok())
             .collect();
-        for (tariff, owner) in others.with_same_selector(&terms) {
-            session.warn(&quoted(format!(
-                "{handle}: {tariff} selects `{owner}` as well, so it will be paid for twice"
-            )));
+        let (mut ever, from_then) = (terms.clone(), others.with_same_selector(&terms));
+        ever.from = 0;
+        for same @ (tariff, owner) in &others.with_same_selector(&ever) {
+            session.warn(&quoted(match from_then.contains(same) {
+                true => format!("{handle}: {tariff} selects `{owner}` as well, so it will be paid for twice"),
+                false => format!("{handle}: {tariff} has had `{owner}`, and this account's first bills can show containers of that time"),
+            }));
         }
         for owner in &terms.containers {
             if owner.key != Key::Project && !is_agreed(&*config.labels, OWNER) {

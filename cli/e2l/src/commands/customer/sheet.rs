@@ -75,6 +75,8 @@ fn row<'a>(number: usize, cell: impl Fn(&str) -> Option<&'a str>) -> Result<Row,
     };
     let is_separator = |one: char| one.is_whitespace() || ",;|".contains(one);
     let projects = cell("projects").unwrap_or_default().split(is_separator);
+    // A row without any details, as for a change of plan, keeps them.
+    let has_details = DETAIL_FIELDS.iter().any(|name| filled(name).is_ok());
     Ok(Row {
         number,
         handle: filled("customer")?.to_owned(),
@@ -84,7 +86,9 @@ fn row<'a>(number: usize, cell: impl Fn(&str) -> Option<&'a str>) -> Result<Row,
             owners: Owners::Exactly(projects.filter(|name| !name.is_empty()).map(owner).collect()),
             discount: None,
             taxes: None,
-            details: DetailFields(DETAIL_FIELDS.map(|name| cell(name).map(str::to_owned))),
+            details: DetailFields(
+                DETAIL_FIELDS.map(|name| cell(name).filter(|_| has_details).map(str::to_owned)),
+            ),
         },
     })
 }

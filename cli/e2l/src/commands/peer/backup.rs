@@ -3,7 +3,8 @@
 use crate::commands::billing::accounts;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_billing::Record;
+use e2l_billing::Details;
+use e2l_customers::CustomerFile;
 use e2l_devnet::Profile;
 use futures::TryStreamExt;
 use std::fs::File;
@@ -70,10 +71,10 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
         .and_then(|parent| parent.sync_all())
         .map_err(failed)?;
     let megabytes = bytes as f64 / 1e6;
-    if !has_customers && needs_customers(session).await {
+    if let lacking @ 1.. = lacking_details(session, &customers).await? {
         return Err(CliError::refused(
             format!(
-                "{} has the ledger, but NOT your customers' details: there is no {}",
+                "{} has the ledger, but NOT your customers' details: those of {lacking} are not in {}",
                 directory.display(),
                 customers.path().display()
             ),
@@ -92,16 +93,15 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
     )?)
 }
 
-/// Returns whether the ledger names personal details of the actor's customers, as far as it can be read.
-async fn needs_customers(session: &Session) -> bool {
-    let has_details = |record: &Record| {
-        record
-            .changes(u32::MAX)
-            .iter()
-            .any(|(change, _)| change.details.is_some())
-    };
-    let accounts = accounts::read(session, session.actor()).await;
-    accounts.is_ok_and(|accounts| accounts.records.values().any(has_details))
+/// Counts the actor's customers whose newest details `file` lacks, as far as the ledger can be read.
+async fn lacking_details(session: &Session, file: &CustomerFile) -> CliResult<usize> {
+    let (accounts, mut lacking) = (accounts::read(session, session.actor()).await, 0);
+    for (handle, record) in accounts.iter().flat_map(|accounts| &accounts.records) {
+        if let Some(digest) = record.terms_at(u32::MAX, i64::MAX).details {
+            lacking += usize::from(file.get::<Details>(&digest)?.is_none() && !file.is_erased(handle)?);
+        }
+    }
+    Ok(lacking)
 }
 
 /// Returns whether a backup may contain a file at this path. The check keeps a peer from writing outside the

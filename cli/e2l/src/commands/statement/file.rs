@@ -90,7 +90,7 @@ impl<'a> FileReader<'a> {
         if !self.is_private() {
             self.session.warn(
                 "this file is not private: it has the hosts' addresses and engine ids, and the ids and start times of other \
-                 containers on them. In a private one, each selector names a project, and neither the events contract nor a \
+                 containers on them. In a private one, each selector names a project, a tariff's network has no label e2l.owner, and neither the events contract nor a \
                  collector was of release 0.1.0 from ten days before its periods on",
             );
         }

@@ -114,9 +114,12 @@ async fn issue(session: &Session, bills: &mut [Bill]) -> CliResult<Vec<Record>> 
 async fn write(session: &Session, records: &[Record], bills: &mut [Bill], directory: &Path) -> CliResult<()> {
     let by_name = BTreeMap::from_iter(records.iter().map(|record| (&record.name, record)));
     let missing = bills.iter_mut().filter_map(|bill| {
-        let (record, number) = (*by_name.get(&bill.tariff)?, bill.issued.as_ref()?.number);
-        let path = path_of(directory, record, number);
-        (bill.is_issued() && !path.exists()).then_some((bill, record, number, path))
+        let (record, issued) = (*by_name.get(&bill.tariff)?, bill.issued.as_ref()?);
+        let (number, path) = (issued.number, path_of(directory, record, issued.number));
+        // A file of that name can be a draft.
+        let is_written = bill.stage == Stage::IssuedBefore
+            && std::fs::read_to_string(&path).is_ok_and(|page| page.contains(&issued.digest));
+        (bill.is_issued() && !is_written).then_some((bill, record, number, path))
     });
     let (missing, shared) = (Vec::from_iter(missing), FileReader::new(session)?);
     // A bill is judged as of its oldest page, and all others must be as new. So the plans come first.

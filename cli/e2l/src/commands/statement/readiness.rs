@@ -133,16 +133,37 @@ impl Unissued<'_> {
             all.push(Concern::new("unagreed taxes", text, None));
         }
         if let Some(account) = &statement.account {
-            if let Some(digest) = &account.details
-                && customers.get::<Details>(digest)?.is_none()
-            {
-                let text = format!("the customer's details are not in {}", customers.path().display());
-                let next = "name the right file with E2L_CUSTOMERS, restore it, or give the details again with `e2l customer change`";
-                all.push(Concern::new(
-                    "no buyer",
-                    text,
-                    (!customers.is_erased(&statement.customer)?).then_some(next),
-                ));
+            let details = account
+                .details
+                .as_ref()
+                .map(|digest| customers.get::<Details>(digest))
+                .transpose()?;
+            let give = format!(
+                "`e2l customer change {} --from {:.10}`",
+                statement.customer,
+                statement.time_in_words(&statement.since)
+            );
+            match details {
+                Some(None) => {
+                    let text = format!("the customer's details are not in {}", customers.path().display());
+                    let next = format!(
+                        "name the right file with E2L_CUSTOMERS, restore it, or give the details again with {give}"
+                    );
+                    all.push(Concern::new(
+                        "no buyer",
+                        text,
+                        (!customers.is_erased(&statement.customer)?).then_some(&*next),
+                    ));
+                }
+                Some(Some(details)) if !details.value.name.is_empty() => {}
+                _ if statement.invoice.is_some() => {
+                    all.push(Concern::new(
+                        "no name",
+                        format!("it is no invoice without a --name from {give}"),
+                        None,
+                    ));
+                }
+                _ => {}
             }
             if !self.is_private && !session.allows(Override::Disclosure) {
                 let text = "its bill would show other customers' containers, because its owner's log may lack some of its own";

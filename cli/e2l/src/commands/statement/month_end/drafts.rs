@@ -125,8 +125,8 @@ impl Drafter<'_> {
             Until::Reported if versions.is_err() => crate::unix_now_nano(),
             Until::Reported => {
                 return Err(CliError::usage(
-                    "--all needs one end for all bills",
-                    "name it with --month or --until",
+                    "with --all, the end cannot be `now`",
+                    "name a month, a day, or an age such as --until 15m",
                 ));
             }
         };
@@ -160,9 +160,10 @@ impl Drafter<'_> {
             return Ok(bills);
         }
         let mut bill = Bill::new(record, month, u32::MAX);
+        // A bill that ended in an earlier month would not be found when this command is repeated.
         let until = exchange
             .until_nano
-            .filter(|_| ended.is_none())
+            .filter(|end| ended.is_none() && month.from < *end)
             .map_or(until, |end| end.min(until));
         match self.draft(record, until, &mut bill).await {
             Ok(statement)
@@ -199,7 +200,7 @@ impl Drafter<'_> {
                 decimals_of(&statement.total),
             );
             let text = format!(
-                "not billed, because it was recorded too late: {}",
+                "its worth without free units is not billed, because it was recorded more than `late_days` afterwards: {}",
                 some_of(BTreeSet::from_iter(names).into_iter())
             );
             bill.concerns.push(Concern {
@@ -209,6 +210,14 @@ impl Drafter<'_> {
                 )),
                 ..Concern::new("late usage", text, None)
             });
+        }
+        if statement.total.starts_with('-') {
+            let text = format!(
+                "you owe it {} {}, which no later bill takes up",
+                &statement.total[1..],
+                statement.currency
+            );
+            bill.concerns.push(Concern::new("refunds", text, None));
         }
         let overlaps = self
             .tariffs

@@ -1,19 +1,20 @@
-//! `journal.csv`: one row for each bill in the directory that is not cancelled.
+//! `journal.csv`: one row for each bill in the directory, and one that reverses it if it is cancelled.
 
 use super::path_of;
-use crate::commands::billing::live_reader;
+use crate::commands::billing::{calendar, live_reader};
 use crate::error::CliResult;
 use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
-use e2l_billing::contract::IssuedTax;
+use e2l_billing::contract::{IssuedTax, TariffAction};
 use e2l_billing::{Exact, Pricing, Record, Sums, decimals_of, exact, fixed, parse_exact};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-const FIRST_COLUMNS: [&str; 9] = [
+const FIRST_COLUMNS: [&str; 10] = [
     "statement",
+    "kind",
     "customer",
     "file",
     "date",
@@ -36,7 +37,7 @@ fn column_of(tax: &IssuedTax) -> String {
 pub async fn write(session: &Session, records: &[Record], directory: &Path) -> CliResult<()> {
     let (live, mut rows, mut columns) = (live_reader(session)?, Vec::new(), BTreeSet::new());
     for record in records {
-        for number in record.valid_before(u32::MAX) {
+        for number in (1..).take(record.exchange.statements.len()) {
             let path = path_of(directory, record, number);
             let found = record.issued(number).filter(|_| path.exists());
             let Some(((issued, _), dates)) = found.and_then(|found| Some((found, record.dates(number)?)))
@@ -50,21 +51,39 @@ pub async fn write(session: &Session, records: &[Record], directory: &Path) -> C
                     Pricing::of(&evidence).statement().issued_taxes().collect()
                 }
             };
-            let mut row = json!({
-                "statement": format!("{}/{number}", record.name), "customer": record.exchange.customer,
-                "file": path.file_name().map(|name| name.to_string_lossy()), "date": dates.issued, "due": dates.due,
-                "first_day": dates.first, "last_day": dates.last, "currency": record.exchange.currency,
-                "net": Sums::of(&issued.total, &taxes).net, "total": issued.total,
-            });
             let mut amounts = BTreeMap::<_, Exact>::new();
             for tax in &taxes {
                 *amounts.entry(column_of(tax)).or_default() += parse_exact(&tax.amount).unwrap_or_default();
             }
-            for (column, amount) in amounts {
-                row[&column] = fixed(&amount, decimals_of(&issued.total)).into();
-                columns.insert(column);
+            columns.extend(amounts.keys().cloned());
+            let Sums { net, total, .. } = Sums::of(&issued.total, &taxes);
+            amounts.extend(
+                [("net", net), ("total", total)]
+                    .map(|(column, amount)| (column.to_owned(), parse_exact(&amount).unwrap_or_default())),
+            );
+            let cancelled = record
+                .said
+                .iter()
+                .find(|said| said.deed == TariffAction::Cancel { statement: number });
+            let reversal = cancelled.map(|said| {
+                (
+                    "cancellation",
+                    format!("{:.10}", calendar(record).show(said.time_nano)),
+                    None,
+                )
+            });
+            for (kind, date, due) in [("bill", dates.issued, dates.due)].into_iter().chain(reversal) {
+                let mut row = json!({
+                    "statement": format!("{}/{number}", record.name), "kind": kind, "customer": record.exchange.customer,
+                    "file": path.file_name().map(|name| name.to_string_lossy()), "date": date, "due": due,
+                    "first_day": dates.first, "last_day": dates.last, "currency": record.exchange.currency,
+                });
+                for (column, amount) in &amounts {
+                    let amount = if kind == "bill" { amount.clone() } else { -amount };
+                    row[column] = fixed(&amount, decimals_of(&issued.total)).into();
+                }
+                rows.push(((dates.last.clone(), &record.name, number), row));
             }
-            rows.push(((dates.last, &record.name, number), row));
         }
     }
     rows.sort_by(|(one, _), (other, _)| one.cmp(other));

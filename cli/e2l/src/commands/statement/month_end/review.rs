@@ -106,7 +106,7 @@ async fn unassigned(session: &Session, records: &[Record], bills: &[Bill]) -> Cl
                 |owner| String::from_utf8_lossy(&owner.0).into_owned(),
             ),
             text: format!(
-                "{} of run time, at the prices of {}: {}",
+                "{} of run time, at the prices of {} without free units: {}",
                 clock(usage.run_nano),
                 plan.tariff.name,
                 some_of(usage.names.iter())
@@ -118,13 +118,14 @@ async fn unassigned(session: &Session, records: &[Record], bills: &[Bill]) -> Cl
     Ok(each.collect())
 }
 
-/// Formats what needs a person, by kind, with the most valuable first. It lists at most `most` of each kind.
+/// Formats what needs a person, by kind, with the most valuable first. It lists at most `most` of each kind that holds bills back.
 fn attention_in_words(all: &[Attention], most: usize, terminal: Terminal) -> String {
     let mut kinds = BTreeMap::<_, Vec<&Attention>>::new();
     all.iter()
         .for_each(|one| kinds.entry((one.next.is_none(), one.kind)).or_default().push(one));
     let mut text = String::new();
     for ((is_issued, kind), mut group) in kinds {
+        let most = if is_issued { LISTED } else { most };
         group.sort_by_cached_key(|one| Reverse(one.worth.as_deref().and_then(parse_exact)));
         let worth = sum_in_words(
             group
