@@ -52,7 +52,7 @@ export function render({ signal }) {
   const live = (title, load, draw, more) => panel(title, { signal, load, draw, live: true, ...more });
   return [
     h("h1", {}, "Container bills that every party can verify"),
-    h("p", { class: "soft lead" }, "What ran, what it costs and what is owed, from one ledger that none of the parties can change alone."),
+    h("p", { class: "soft lead" }, "What ran, what it costs and what is owed, from one signed ledger."),
     h("div", { class: "grid uneven" }, thisMonth(signal), live("Needs you", loadTasks, tasks, { unmarked: "" })),
     h("div", { class: "grid" },
       live("Running now", (options) => ask({ ask: "running", count: ROWS }, options), running),

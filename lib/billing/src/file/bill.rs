@@ -42,7 +42,7 @@ pub fn page(file: &StatementFile, record: &Record, revised_total: Option<&str>) 
     let due = date
         .as_deref()
         .zip(invoice)
-        .filter(|_| banner.is_empty())
+        .filter(|_| banner.is_empty() && !statement.total.starts_with('-'))
         .and_then(|(date, invoice)| days_later(date, invoice.due_days));
     let facts = [
         ("Number", Some(statement.name())),
@@ -57,7 +57,7 @@ pub fn page(file: &StatementFile, record: &Record, revised_total: Option<&str>) 
     );
     let payment = invoice
         .and_then(|invoice| invoice.payment.as_deref())
-        .filter(|_| banner.is_empty());
+        .filter(|_| due.is_some());
     let services = statement.services.iter().map(|one| {
         format!(
             "<tr><th>{}<td>{}\n",
