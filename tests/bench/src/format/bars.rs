@@ -95,6 +95,8 @@ pub const RESTART: Bar = Bar::at_most(5.0, 1.0);
 pub const SUSTAINED: Bar = Bar::at_least(90.0, 98.0);
 /// Throughput under overload, percent of the peak.
 pub const PLATEAU: Bar = Bar::at_least(90.0, 100.0);
+/// The CPU time of an import or a month-end, as a multiple of that of the month's usage.
+pub const MONTH_END: Bar = Bar::at_most(5.0, 2.5);
 
 #[cfg(test)]
 mod tests {
@@ -110,5 +112,3 @@ mod tests {
         assert_eq!(CPU.judge(51.0), Verdict::Missed);
     }
 }
-/// The CPU time of an import or a month-end, as a multiple of that of the month's usage.
-pub const MONTH_END: Bar = Bar::at_most(5.0, 2.5);
