@@ -4,7 +4,7 @@ use crate::CallContext;
 use crate::event2ledger::ledger::{logs, state};
 use crate::index::IMAGE;
 use e2l_event::attributes::{IMAGE_LABELS, RESTATED, is_provisional, lists_doubt};
-use e2l_event::labels::RELABEL_ACTION;
+use e2l_event::labels::{COMPOSE_SERVICE, RELABEL_ACTION};
 use e2l_event::logs::{Index, Owner};
 use e2l_event::{Day, EventKind, EventRef, Observation, is_probe};
 
@@ -40,9 +40,15 @@ struct Ownership {
 impl Ownership {
     fn of(event: &EventRef) -> Self {
         let image_labels = event.attribute(IMAGE_LABELS);
+        // Each lookup scans all attributes, and that costs fuel.
+        let attribute = |key: &str| match key {
+            IMAGE_LABELS => image_labels,
+            COMPOSE_SERVICE => None,
+            key => event.attribute(key),
+        };
         Self {
-            owner: Owner::of(|key| event.attribute(key).filter(|_| !lists_doubt(image_labels, key))),
-            is_provisional: is_provisional(|name| event.attribute(name)),
+            owner: Owner::of(|key| attribute(key).filter(|_| !lists_doubt(image_labels, key))),
+            is_provisional: is_provisional(attribute),
         }
     }
 

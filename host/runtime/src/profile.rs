@@ -81,9 +81,9 @@ fn settings() -> String {
     format!(
         "strategy=cranelift;nan_canonicalization;relaxed_simd=deterministic;fuel;max_wasm_stack={MAX_WASM_STACK};\
          fuel_per_byte={FUEL_PER_BYTE};fuel_per_host_call={FUEL_PER_HOST_CALL};fuel_per_scan={FUEL_PER_SCAN};\
-         fuel_per_repetition={FUEL_PER_REPETITION};free_memory_bytes={FREE_MEMORY_BYTES};memory_grow_per_page=0;\
-         simd;bulk_memory;reference_types;multi_value;no threads,tail_call,memory64,multi_memory,function_references,\
-         gc,exceptions,wide_arithmetic,stack_switching,component_async;memory_init_cow;admission={ADMISSION};\
+         fuel_per_repetition={FUEL_PER_REPETITION};free_memory_bytes={FREE_MEMORY_BYTES};simd;bulk_memory;reference_types;\
+         multi_value;no threads,tail_call,memory64,multi_memory,function_references,gc,exceptions,wide_arithmetic,\
+         stack_switching,component_async;memory_init_cow;admission={ADMISSION};\
          memory_bytes={memory_bytes};output_bytes={output_bytes};writes={writes};write_bytes={write_bytes};target={}",
         TARGET.unwrap_or("of the machine")
     )
