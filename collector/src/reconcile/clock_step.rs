@@ -1,5 +1,6 @@
 //! A step of a container engine's clock, as the spool's events report it.
 
+use super::Known;
 use e2l_ledger::Action;
 use e2l_ledger::event::{Event, EventKind};
 
@@ -15,6 +16,17 @@ pub struct ClockStep {
 }
 
 impl ClockStep {
+    /// Moves the step before the gaps that no comparison has covered: the events inferred from those may have either
+    /// clock too.
+    pub(super) fn widened(self, known: &Known) -> Self {
+        let ids = known.containers().map(String::as_str).chain([""]);
+        let gaps = ids.filter_map(|id| known.unread(id));
+        Self {
+            from_nano: gaps.map(|gap| gap.start).fold(self.from_nano, i64::min),
+            ..self
+        }
+    }
+
     /// Reads a collector's report of a step.
     pub(super) fn of(event: &Event) -> Option<Self> {
         let number = |name: &str| event.attributes.get(name)?.parse().ok();

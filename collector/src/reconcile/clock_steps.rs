@@ -45,17 +45,6 @@ impl ClockStep {
         nano.saturating_add(self.by_nano).max(1)
     }
 
-    /// Moves the step before the gaps that no comparison has covered: the events inferred from those may have either
-    /// clock too.
-    pub(super) fn widened(self, known: &Known) -> Self {
-        let ids = known.containers().map(String::as_str).chain([""]);
-        let gaps = ids.filter_map(|id| known.unread(id));
-        Self {
-            from_nano: gaps.map(|gap| gap.start).fold(self.from_nano, i64::min),
-            ..self
-        }
-    }
-
     /// Returns a `clock` event for each container that runs, or whose times the clock will show again.
     pub(super) fn of_containers(self, known: &Known, now_nano: i64) -> Vec<Event> {
         let from = self.widened(known).from_nano;
