@@ -82,23 +82,24 @@ fn verify_bills(directory: &Path) -> usize {
     bills.len()
 }
 
-fn agree_on(seeds: std::ops::Range<u64>) {
+/// Both verifiers accept the `count` bills that `write_bills` makes for each seed, in a directory called `name`.
+fn agree_on(name: &str, seeds: std::ops::Range<u64>, write_bills: fn(u64, &Path), count: usize) {
     deep(|| {
-        let directory = |seed| Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("bills/{seed}"));
+        let directory = |seed| Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}/{seed}"));
         seeds.clone().for_each(|seed| write_bills(seed, &directory(seed)));
-        seeds.for_each(|seed| assert_eq!(verify_bills(&directory(seed)), 3));
+        seeds.for_each(|seed| assert_eq!(verify_bills(&directory(seed)), count));
     });
 }
 
 #[test]
 fn the_second_verifier_agrees_on_random_months() {
-    agree_on(0..6);
+    agree_on("bills", 0..6, write_bills, 3);
 }
 
 #[test]
 #[ignore = "long"]
 fn the_second_verifier_agrees_on_many_random_months() {
-    agree_on(6..100);
+    agree_on("bills", 6..100, write_bills, 3);
 }
 
 /// `E2L_BLESS=1` writes them anew.

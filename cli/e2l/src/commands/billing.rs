@@ -328,7 +328,7 @@ async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Ve
     Ok(names)
 }
 
-/// Returns whether the billing contract has a state. One that was just approved has none until the next block.
+/// Returns whether the billing contract is active at the final height. It becomes active one block after its approval.
 async fn has_state(session: &Session) -> CliResult<bool> {
     has_contract(session).await?;
     let height = session.client().final_height().await?;

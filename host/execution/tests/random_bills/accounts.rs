@@ -1,8 +1,7 @@
 //! Bills of random accounts, which change plans and pass owners to each other.
 
 use super::host::RandomHost;
-use super::{tariffs, verify_bills, write_genesis};
-use crate::common::deep;
+use super::{agree_on, tariffs, write_genesis};
 use crate::common::hosting::{HOUR, Hosting, as_plan, midnight, month};
 use e2l_billing::contract::{Extra, Tariff, TariffAction};
 use e2l_billing::{Details, Salted};
@@ -121,21 +120,13 @@ fn write_bills(seed: u64, directory: &Path) {
     }
 }
 
-fn agree_on(seeds: std::ops::Range<u64>) {
-    deep(|| {
-        let directory = |seed| Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("accounts/{seed}"));
-        seeds.clone().for_each(|seed| write_bills(seed, &directory(seed)));
-        seeds.for_each(|seed| assert_eq!(verify_bills(&directory(seed)), 4));
-    });
-}
-
 #[test]
 fn the_second_verifier_agrees_on_random_accounts() {
-    agree_on(0..5);
+    agree_on("accounts", 0..5, write_bills, 4);
 }
 
 #[test]
 #[ignore = "long"]
 fn the_second_verifier_agrees_on_many_random_accounts() {
-    agree_on(5..60);
+    agree_on("accounts", 5..60, write_bills, 4);
 }

@@ -25,7 +25,7 @@ pub async fn read(session: &Session, issuer: &str) -> CliResult<Accounts> {
 /// Returns an account.
 ///
 /// # Errors
-/// There is none with this handle.
+/// No account has this handle.
 pub fn find<'a>(accounts: &'a Accounts, handle: &str) -> CliResult<&'a Record> {
     accounts.records.get(handle).ok_or_else(|| {
         CliError::refused(

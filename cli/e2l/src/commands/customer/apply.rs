@@ -103,7 +103,10 @@ pub async fn apply(session: &Session, editor: &mut Editor) -> CliResult<()> {
     const AGAIN: &str =
         "`e2l customer show` shows what the ledger has. An import goes on where it has stopped";
     editor.store()?;
-    let (batch, mut sent) = (&editor.batch, 0);
+    let batch = &editor.batch;
+    if batch.rounds.is_empty() {
+        return Ok(());
+    }
     for round in &batch.rounds {
         let refusals = accounts::send_all(session, round)
             .await
@@ -116,10 +119,6 @@ pub async fn apply(session: &Session, editor: &mut Editor) -> CliResult<()> {
             );
             return Err(CliError::refused(what, AGAIN));
         }
-        sent += round.len();
-    }
-    if sent == 0 {
-        return Ok(());
     }
     // Only the ledger proves what the peer has said.
     let now = accounts::read(session, session.actor()).await?;

@@ -5,7 +5,7 @@ use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
-use e2l_billing::{Details, StatementFile};
+use e2l_billing::{Details, Statement, StatementFile};
 use e2l_client::LedgerClient;
 use e2l_ledger::event::logs::Recording;
 use e2l_query::{CheckedStatement, Reader};
@@ -23,6 +23,11 @@ const SHARED_LOGS: [&[u8]; 4] = [b"plan/", b"reports/", b"heartbeats/", b"collec
 fn source_of(shared: &SharedPages<LedgerClient>) -> FileSource {
     let is_of_owner = |log: &[u8]| log.starts_with(b"owner/") || log.starts_with(b"incomplete/");
     RecordingSource::new(SharedPages::new(shared.clone(), is_of_owner))
+}
+
+/// Returns the digest of the customer's personal details, if the statement is an account's and has one.
+pub(super) fn buyer_digest(statement: &Statement) -> Option<&str> {
+    statement.account.as_ref()?.details.as_deref()
 }
 
 /// Reads from peers, and keeps every proof for a statement's file. It knows only the genesis at first, like
@@ -58,12 +63,7 @@ impl<'a> FileReader<'a> {
     /// Bundles a statement that this reader has checked with its proofs, and with an account's buyer.
     pub async fn file(&self, checked: &CheckedStatement) -> CliResult<StatementFile> {
         let mut file = self.reader().file(checked).await?;
-        if let Some(digest) = checked
-            .statement
-            .account
-            .as_ref()
-            .and_then(|account| account.details.as_ref())
-        {
+        if let Some(digest) = buyer_digest(&checked.statement) {
             file.buyer = self.session.customers()?.get(digest)?;
         }
         Ok(file)
@@ -162,10 +162,7 @@ impl OutFile {
                 return Ok(format!("the statement is in {}", path.display()));
             }
         };
-        if let Some(digest) = statement
-            .account
-            .as_ref()
-            .and_then(|account| account.details.as_ref())
+        if let Some(digest) = buyer_digest(statement)
             && source.session.customers()?.get::<Details>(digest)?.is_none()
         {
             source

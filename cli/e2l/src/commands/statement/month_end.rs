@@ -7,7 +7,7 @@ mod drafts;
 mod journal;
 mod review;
 
-use super::file::FileReader;
+use super::file::{FileReader, buyer_digest};
 use super::issue::Purpose;
 use super::verdict;
 use crate::commands::billing::{EndArgs, accounts, agreed_tariffs};
@@ -161,11 +161,7 @@ async fn page(session: &Session, source: &FileReader<'_>, record: &Record, numbe
         ));
     }
     let file = source.file(&checked).await?;
-    let has_details = checked
-        .statement
-        .account
-        .as_ref()
-        .is_some_and(|account| account.details.is_some());
+    let has_details = buyer_digest(&checked.statement).is_some();
     if has_details && file.buyer.is_none() && !session.customers()?.is_erased(&record.name.name)? {
         return Err(CliError::refused(
             format!("{name} is issued, but its buyer is not in your customers' file"),

@@ -35,7 +35,7 @@ pub struct Bill {
     pub stage: Stage,
     /// The calendar month in which its period ends, up to that end.
     pub month: Interval,
-    /// What the ledger has or would get of it; `None` if it cannot be computed.
+    /// Its signed summary, as issued or as drafted; `None` if it cannot be computed.
     pub issued: Option<Issued>,
     /// Its sums. Only the total is known of an issued bill between actors.
     pub sums: Option<Sums>,
@@ -87,7 +87,7 @@ impl Bill {
     }
 }
 
-/// What the drafts of all customers use.
+/// The state that the drafts of all customers share.
 struct Drafter<'a> {
     session: &'a Session,
     shared: FileReader<'a>,
