@@ -84,7 +84,7 @@ impl<S: Source> Reader<'_, S> {
     ) -> QueryResult<Verdict, S> {
         let (fetcher, mut verdict) = (self.fetcher(&record.name), Verdict::of(statement));
         let height = height.max(height_before_issue(record, statement).unwrap_or(statement.height));
-        let later = match height > statement.height {
+        let later = match height > statement.height && !pricing.evidence().holds_at(height) {
             true => Some(self.as_of(record, pricing, height).await?),
             false => None,
         };
@@ -136,7 +136,7 @@ impl<S: Source> Reader<'_, S> {
     }
 
     /// Returns how the issuer has broken the rules; `None` if it has not. `later` is the statement as of the
-    /// verdict's height, if that is above its own.
+    /// verdict's height, if it can differ.
     async fn falsehood(
         &self,
         record: &Record,

@@ -10,11 +10,11 @@ use crate::pricing::evidence::{Evidence, Parameters, Recordings, private_since};
 use crate::pricing::last_reports::LastReports;
 use crate::pricing::witnesses::Witnesses;
 use crate::statement::{OfAccount, RULES, Rules, Statement};
-use crate::tariff::record::Record;
+use crate::tariff::record::{Record, statement_of};
 use crate::tariff::terms::Terms;
 use billing_terms::{Extra, Rounding, Tariff};
 use e2l_reader::{Source, Unproven, rfc3339};
-use e2l_usage::{Gathered, Interval, Recorder};
+use e2l_usage::{EVENTS_CONTRACT, Gathered, Interval, Recorder};
 
 /// The end of a new statement's period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -271,10 +271,36 @@ impl<S: Source> Fetcher<'_, S> {
             corrections: self
                 .corrections(record, &parameters, &recordings.versions)
                 .await?,
+            // After all reading.
+            unchanged_until: self.unchanged_until(record, parameters.height),
             parameters,
             recordings,
             witnesses,
         })
+    }
+
+    /// Returns up to which height nothing has changed in what was read as of `height`. A log is complete up to a height only
+    /// with its next entry or its end, so the pages show any later event.
+    fn unchanged_until(&self, record: &Record, height: u64) -> u64 {
+        if self.verifier.newest_entry(EVENTS_CONTRACT) > height {
+            return height;
+        }
+        let proven = self
+            .verifier
+            .oldest_answer()
+            .map_or(height, |proof| proof.header.height);
+        let messages = record
+            .said
+            .iter()
+            .filter(|said| statement_of(&said.deed).is_none());
+        let versions = self.verifier.anchor().versions();
+        let changes = messages
+            .map(|said| said.height)
+            .chain(versions.iter().map(|version| version.from));
+        let next = changes.filter(|change| *change > height).min();
+        proven
+            .min(record.height)
+            .min(next.map_or(u64::MAX, |next| next - 1))
     }
 
     /// Reads each earlier period that a statement may correct: those that were open when the previous

@@ -12,6 +12,7 @@ mod v1;
 
 pub use html::{difference, is_saved_by_browser};
 pub use personal::{Details, Salted};
+pub use proofs::{pack as pack_proofs, unpack as unpack_proofs};
 
 use crate::reconcile::Bill;
 use crate::statement::{RULES, Statement};

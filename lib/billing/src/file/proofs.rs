@@ -3,7 +3,8 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use e2l_reader::Answers;
-use miniz_oxide::deflate::{CompressionLevel, compress_to_vec_zlib};
+use flate2::Compression;
+use flate2::write::ZlibEncoder;
 use miniz_oxide::inflate::decompress_to_vec_zlib_with_limit;
 
 /// Maximum size of the unpacked proofs, in bytes: enough for about three million events.
@@ -19,18 +20,19 @@ pub fn bytes_of(text: &str) -> Option<Vec<u8>> {
     BASE64_STANDARD.decode(text).ok()
 }
 
-/// Returns `None` if the proofs are too large for a file.
+/// Packs proofs into text. Returns `None` if they are too large for a file.
 pub fn pack(answers: &Answers) -> Option<String> {
-    let pieces = (answers.size() <= MAX_PROOFS).then(|| answers.to_pieces());
-    let pieces = pieces.filter(|pieces| pieces.len() <= MAX_PROOFS)?;
-    let text = text_of(&compress_to_vec_zlib(
-        &pieces,
-        CompressionLevel::DefaultLevel as u8,
-    ));
+    let mut packer =
+        (answers.size() <= MAX_PROOFS).then(|| ZlibEncoder::new(Vec::new(), Compression::default()))?;
+    answers
+        .write_pieces(&mut packer)
+        .ok()
+        .filter(|()| packer.total_in() <= MAX_PROOFS as u64)?;
+    let text = text_of(&packer.finish().ok()?);
     (text.len() <= MAX_TEXT).then_some(text)
 }
 
-/// Returns `None` if the proofs are malformed or too large.
+/// Unpacks proofs. Returns `None` if they are malformed or too large.
 pub fn unpack(text: &str) -> Option<Answers> {
     let pieces = decompress_to_vec_zlib_with_limit(&bytes_of(text)?, MAX_PROOFS).ok()?;
     Answers::from_pieces(&pieces, MAX_PROOFS)

@@ -85,9 +85,16 @@ pub struct Evidence {
     pub(crate) recordings: Recordings,
     pub(crate) corrections: Corrections,
     pub(crate) witnesses: Witnesses,
+    /// Up to this height, its recordings and corrections are proven to be the same as at its own.
+    pub(crate) unchanged_until: u64,
 }
 
 impl Evidence {
+    /// Returns whether its lines and corrections are proven to be the same as of `height`, so that they need not be read again.
+    pub fn holds_at(&self, height: u64) -> bool {
+        height <= self.unchanged_until
+    }
+
     /// Returns the statement's period, extended back to the first period in which a correction bills more.
     pub fn billed_time(&self) -> Interval {
         let time = self.parameters.time;

@@ -3,12 +3,14 @@
 use super::block_bounds::BlockBound;
 use super::pieces::{self, Cutter, Piece};
 use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
+use super::stored_page::StoredPage;
 use crate::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use bytes::Bytes;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeader, LogPageProof};
 use e2l_ledger::{Canonical, Digest, Member, StateKey};
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
 use std::sync::{Mutex, PoisonError};
 
 /// Identifies a page (a range of a log's entries) by contract, log and first position.
@@ -18,7 +20,7 @@ type PageName = (String, Vec<u8>, u64);
 /// [`Source`] it replays exactly these answers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answers {
-    pages: BTreeMap<PageName, Vec<u8>>,
+    pages: BTreeMap<PageName, StoredPage>,
     /// Encoded configuration changes, keyed by the `after` height of the request that they answer.
     changes: BTreeMap<u64, Vec<Vec<u8>>>,
 }
@@ -29,7 +31,7 @@ impl Answers {
         borsh::from_slice(bytes).ok()
     }
 
-    /// Decodes the output of [`to_pieces`](Self::to_pieces); `None` if it is malformed, or its proofs have more than
+    /// Decodes the output of [`write_pieces`](Self::write_pieces); `None` if it is malformed, or its proofs have more than
     /// `most` bytes.
     pub fn from_pieces(bytes: &[u8], most: usize) -> Option<Self> {
         let (count, proofs): (u32, Vec<Vec<Piece>>) = borsh::from_slice(bytes).ok()?;
@@ -40,7 +42,7 @@ impl Answers {
             let proof = LogPageProof::decode(&page).ok()?;
             let earlier = answers
                 .pages
-                .insert((proof.chaincode, proof.log, proof.from), page);
+                .insert((proof.chaincode, proof.log, proof.from), StoredPage::of(&page));
             earlier.is_none().then_some(())?;
         }
         Some(answers)
@@ -54,35 +56,37 @@ impl Answers {
     }
 
     /// Encodes the answers, with each header, hash and actor once.
-    pub fn to_pieces(&self) -> Vec<u8> {
-        let changes = self.changes.values().flatten().map(|bytes| {
-            let change = ConfigChange::decode(bytes);
-            (bytes, change.map(|change| pieces::parts_of_change(&change)))
-        });
-        let pages = self.pages.values().map(|bytes| {
-            let page = LogPageProof::decode(bytes);
-            (bytes, page.map(|page| pieces::parts_of_page(&page)))
-        });
-        let mut cutter = Cutter::default();
-        let mut cut = |(bytes, parts): (&Vec<u8>, Result<_, _>)| cutter.cut(bytes, parts.unwrap_or_default());
-        let mut proofs = Vec::from_iter(changes.map(&mut cut));
-        let count = u32::try_from(proofs.len()).unwrap_or(u32::MAX);
-        proofs.extend(pages.map(cut));
-        // Writing to memory cannot fail.
-        borsh::to_vec(&(count, proofs)).unwrap_or_default()
+    ///
+    /// # Errors
+    /// `out` fails.
+    pub fn write_pieces(&self, out: &mut impl Write) -> io::Result<()> {
+        let (changes, mut cutter) = (Vec::from_iter(self.changes.values().flatten()), Cutter::default());
+        let counts = [changes.len(), changes.len() + self.pages.len()];
+        counts
+            .map(|count| u32::try_from(count).unwrap_or(u32::MAX))
+            .serialize(out)?;
+        for bytes in changes {
+            let parts = ConfigChange::decode(bytes).map(|change| pieces::parts_of_change(&change));
+            out.write_all(&borsh::to_vec(&cutter.cut(bytes, parts.unwrap_or_default()))?)?;
+        }
+        for bytes in self.pages.values().map(StoredPage::bytes) {
+            let parts = LogPageProof::decode(&bytes).map(|page| pieces::parts_of_page(&page));
+            out.write_all(&borsh::to_vec(&cutter.cut(&bytes, parts.unwrap_or_default()))?)?;
+        }
+        Ok(())
     }
 
     /// Returns the bytes of all proofs, each counted whole.
     pub fn size(&self) -> usize {
-        let proofs = self.changes.values().flatten().chain(self.pages.values());
-        proofs.map(Vec::len).sum()
+        let changes = self.changes.values().flatten().map(Vec::len);
+        changes.chain(self.pages.values().map(StoredPage::length)).sum()
     }
 
     /// Cuts the pages of a log down to the entries at `positions`. If that leaves none, one page still proves its head.
     fn narrow(&mut self, (chaincode, log): &(String, Vec<u8>), positions: &BTreeSet<u64>) {
         let name = |from| (chaincode.clone(), log.clone(), from);
         let whole = self.pages.extract_if(name(0)..=name(u64::MAX), |_, _| true);
-        let whole = Vec::from_iter(whole.filter_map(|(_, page)| LogPageProof::decode(&page).ok()));
+        let whole = Vec::from_iter(whole.filter_map(|(_, page)| LogPageProof::decode(&page.bytes()).ok()));
         let (mut parts, mut next) = (Vec::new(), 0);
         for page in &whole {
             let all = page.positions();
@@ -100,8 +104,11 @@ impl Answers {
                 ..page.clone()
             });
         }
-        self.pages
-            .extend(parts.iter().map(|page| (name(page.from), page.encode())));
+        self.pages.extend(
+            parts
+                .iter()
+                .map(|page| (name(page.from), StoredPage::of(&page.encode()))),
+        );
     }
 
     /// Verifies every answer, whether or not a read will ask for it. `anchor` learns the configuration
@@ -125,7 +132,7 @@ impl Answers {
         anchor.learn_all(&own);
         let mut oldest: Option<FinalHeader> = None;
         for ((chaincode, log, from), page) in &self.pages {
-            let proof = LogPageProof::decode(page)?;
+            let proof = LogPageProof::decode(&page.bytes())?;
             let block = proof.verify(anchor)?.block;
             if (&proof.chaincode, &proof.log, &proof.from) != (chaincode, log, from) {
                 return Err(Unproven::OtherSubject(format!(
@@ -147,7 +154,7 @@ impl Source for Answers {
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, _: u32) -> Result<Bytes, Unproven> {
         let name = (chaincode.to_owned(), log.to_vec(), from);
         match self.pages.get(&name) {
-            Some(page) => Ok(page.clone().into()),
+            Some(page) => Ok(page.bytes().into()),
             None => Err(Unproven::Missing(format!(
                 "the list `{}` of {chaincode} from {from} on",
                 log.escape_ascii()
@@ -160,7 +167,7 @@ impl Source for Answers {
         let pages = Vec::from_iter(self.pages.range(name(0)..=name(u64::MAX)));
         let is_within =
             |page: &[u8]| LogPageProof::decode(page).is_ok_and(|page| bound.includes_first(&page));
-        let within = &pages[..pages.partition_point(|(_, page)| is_within(page))];
+        let within = &pages[..pages.partition_point(|(_, page)| is_within(&page.bytes()))];
         Ok(within.last().map_or(0, |((_, _, from), _)| *from))
     }
 
@@ -205,6 +212,11 @@ impl<S> RecordingSource<S> {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
     }
 
+    /// Returns the bytes of the recorded pages.
+    pub fn size(&self) -> usize {
+        self.change(|kept| kept.size())
+    }
+
     /// Returns whether a page was recorded of a log whose name `is_meant` accepts.
     pub fn has_read(&self, is_meant: impl Fn(&[u8]) -> bool) -> bool {
         self.change(|kept| kept.pages.keys().any(|(_, log, _)| is_meant(log)))
@@ -235,10 +247,11 @@ impl<S: Source> Source for RecordingSource<S> {
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, S::Error> {
         let name = (chaincode.to_owned(), log.to_vec(), from);
         if let Some(page) = self.change(|kept| kept.pages.get(&name).cloned()) {
-            return Ok(page.into());
+            return Ok(page.bytes().into());
         }
         let page = self.source.log_page(chaincode, log, from, limit).await?;
-        self.change(|kept| kept.pages.insert(name, page.to_vec()));
+        let stored = StoredPage::of(&page);
+        self.change(|kept| kept.pages.insert(name, stored));
         Ok(page)
     }
 

@@ -14,6 +14,7 @@ mod log_ranges;
 mod pieces;
 mod shared_pages;
 mod source;
+mod stored_page;
 mod summary;
 mod verifier;
 

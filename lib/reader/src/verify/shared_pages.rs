@@ -10,7 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// A request: a log's contract, name, first position and limit, or a key of the state alone.
 type Request = (String, Vec<u8>, u64, u32);
 
-/// A [`Source`] that keeps the state's values and the pages of some logs. They stay as old as their first answer, so use it
+/// A larger answer is not kept.
+const MAX_KEPT_BYTES: usize = 128 << 10;
+
+/// A [`Source`] that keeps the state's values and the small pages of some logs. They stay as old as their first answer, so use it
 /// only for reads as of a height that the source had reached before. Clones share what is kept.
 #[derive(Clone)]
 pub struct SharedPages<S> {
@@ -42,6 +45,9 @@ impl<S: Source> SharedPages<S> {
             return Ok(known.clone());
         }
         let answer = fetch.await?;
+        if answer.len() > MAX_KEPT_BYTES {
+            return Ok(answer);
+        }
         Ok(self.kept().entry(request).or_insert(answer).clone())
     }
 }

@@ -15,6 +15,7 @@ use e2l_ledger::proof::{
 use e2l_ledger::{
     BatchHeader, Block, Canonical, Certificate, Digest, Domain, LogEntry, Member, SenderHead, StateKey,
 };
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Maximum number of log entries per request. Requests end at multiples of this number, because peers store
@@ -69,6 +70,8 @@ pub struct Verifier<S> {
     read_limit: u64,
     /// The oldest block that an answer was proven against: see [`Self::oldest_answer`].
     oldest: Arc<Mutex<Option<FinalHeaderProof>>>,
+    /// For each contract, the height of the newest entry that was read.
+    newest_entries: Arc<Mutex<BTreeMap<String, u64>>>,
 }
 
 impl<S: Source> Verifier<S> {
@@ -81,6 +84,7 @@ impl<S: Source> Verifier<S> {
             believes: false,
             read_limit: u64::MAX,
             oldest: Arc::default(),
+            newest_entries: Arc::default(),
         }
     }
 
@@ -155,6 +159,7 @@ impl<S: Source> Verifier<S> {
             believes: self.believes,
             read_limit: self.read_limit,
             oldest: Arc::default(),
+            newest_entries: Arc::default(),
         }
     }
 
@@ -162,6 +167,12 @@ impl<S: Source> Verifier<S> {
     /// only up to this block, because a peer can mix old and new answers.
     pub fn oldest_answer(&self) -> Option<FinalHeaderProof> {
         self.oldest.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns the height of the newest entry of a contract's logs that any page has had, or 0.
+    pub fn newest_entry(&self, chaincode: &str) -> u64 {
+        let newest = self.newest_entries.lock().unwrap_or_else(PoisonError::into_inner);
+        newest.get(chaincode).copied().unwrap_or(0)
     }
 
     fn note_age(&self, proof: &FinalHeaderProof) {
@@ -353,6 +364,11 @@ impl<S: Source> Verifier<S> {
             );
         }
         self.note_age(&proof.finality);
+        if let Some(last) = proof.entries.last() {
+            let mut all = self.newest_entries.lock().unwrap_or_else(PoisonError::into_inner);
+            let newest = all.entry(chaincode.to_owned()).or_default();
+            *newest = last.provenance.height.max(*newest);
+        }
         Ok((proof, page))
     }
 
