@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 say() { printf 'python: %s\n' "$*" >&2; }
 
 has_packages() { # interpreter
-    "$1" -c 'import blake3, duckdb, jinja2, pyarrow, selenium, wasmtime.component
+    "$1" -c 'import aiosmtpd, blake3, duckdb, jinja2, pyarrow, selenium, standardwebhooks, wasmtime.component
 from cryptography import x509
 assert hasattr(x509.Certificate, "not_valid_after_utc")' 2>/dev/null
 }

@@ -1,7 +1,7 @@
 """Uses the console in a real browser. Screenshots go to DIRECTORY.
 
 console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers run on the engine at SOCKET
-console.py ADDRESS DIRECTORY demo DEMO_DIR       from the demo's overview to its bill, which is checked on verify.html
+console.py ADDRESS DIRECTORY demo DIR E2L LINK   from the demo's overview to its bill, which is checked on verify.html
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
 console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
 console.py ADDRESS DIRECTORY customers COUNT     the overview sums up so many customers, and links to their bills
@@ -80,10 +80,10 @@ class Page:
         self.browser, self.directory = open_browser(), Path(directory)
         self.said = []
         self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
-        self.root = address.split("/enter/")[0]
+        self.root = address.split("/#key=")[0]
         self.go(address.removeprefix(self.root))
         self.until("the page is there", lambda: self.find("nav a"))
-        assert "enter" not in self.browser.current_url, "the address holds the key"
+        assert "key" not in self.browser.current_url, "the address holds the key"
         assert not self.browser.get_cookies(), "other ports of this host would get a cookie"
 
     def find(self, selector):
@@ -113,6 +113,9 @@ class Page:
         # Other tests make and remove networks of containers.
         for _ in range(5):
             before = len(self.said)
+            # An address that differs only in its fragment would not be loaded.
+            if "#" in path:
+                self.browser.get("about:blank")
             self.browser.get(self.root + path)
             self.complaints()
             if not any(NETWORK_CHANGED in message for message in self.said[before:]):
@@ -229,9 +232,11 @@ def search_and_prove(page, container):
     page.until("the proof is shown", lambda: "Signed by" in page.find("#proof")[0].text)
     page.shoot("proof")
     # The caller gives it to `e2l verify`.
-    download = "return fetch(arguments[0]).then((file) => file.text(), () => null)"
-    proof = page.until("the proof is downloaded", lambda: page.browser.execute_script(download, page.address_of("#proof a")))
-    (page.directory / "proof.json").write_text(proof)
+    for earlier in page.directory.glob("block-*.json"):
+        earlier.unlink()
+    page.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(page.directory)})
+    page.browser.find_element(By.XPATH, "//button[.='Download the proof']").click()
+    page.until("the proof is downloaded", lambda: next(page.directory.glob("block-*.json"), None)).rename(page.directory / "proof.json")
 
 
 def look_closer(page):
@@ -283,7 +288,7 @@ def use(page, socket, image):
 def to_the_disputed_runs(page):
     """Returns the statement's subtotal and total."""
     page.browser.set_window_size(1280, 1200)
-    page.says("so far this month")
+    page.says("13\ncustomers")
     page.says("in step at block")
     page.check("demo-overview")
     assert page.find("#viewer")[0].text == "Viewing as provider" and "user disputes a bill" in page.card("Needs you"), page.text()
@@ -305,10 +310,10 @@ def download_and_print(page):
     file = page.directory / "bill-provider-sample-1.html"
     file.unlink(missing_ok=True)
     page.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(page.directory)})
-    page.find("a[download]")[0].click()
+    page.browser.find_element(By.XPATH, "//button[.='Download with proof']").click()
     page.until("the bill is downloaded", file.exists)
     page.browser.find_element(By.XPATH, "//button[.='Print']").click()
-    printed = "return document.querySelector('iframe').contentDocument?.title"
+    printed = "const bill = document.querySelector('iframe')?.contentDocument; return bill?.adoptedStyleSheets[0]?.cssRules.length && bill.title"
     page.until("the bill is printed", lambda: page.browser.execute_script(printed) == "Invoice provider/sample/1")
     return file
 
@@ -338,13 +343,40 @@ def verify_offline(page, bill, total, demo):
         page.shoot(f"verify-{name}")
 
 
-def demo(page, directory):
+def cost_of_user(page, directory, program, subtotal):
+    """The provider's console sums up its customers, so this is the customer's own."""
+    command = [program, "console", "--network", directory, "--actor", "user", "--listen", "127.0.0.1:0"]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as console:
+        try:
+            own, (page.root, key) = page.root, console.stderr.readline().split()[1].split("/#")
+            page.go(f"/#{key}")
+            page.says("so far this month")
+            page.go("/cost?last=last-month")
+            page.says(f"{subtotal} EUR")
+            assert sum(round(100 * float(cell.text)) for cell in page.find("td.right")) == round(100 * float(subtotal)), page.text()
+            page.root = own
+            page.go("/")
+        finally:
+            console.kill()
+
+
+def hosted_customer(page, link):
+    own, (page.root, secret) = page.root, link.split("/#")
+    page.browser.set_window_size(1000, 900)
+    page.go(f"/#{secret}")
+    page.verified("the customer's page")
+    for shown in ["Sample Bakery", "site-1-web-1", "Bill 1"]:
+        page.says(shown)
+    page.shoot("demo-portal")
+    page.root = own
+
+
+def demo(page, directory, program, link):
     subtotal, total = to_the_disputed_runs(page)
     container = page.address_of(".disputed a").removeprefix(page.root)
     bill = download_and_print(page)
-    page.go("/cost?last=last-month")
-    page.says(f"{subtotal} EUR")
-    assert sum(round(100 * float(cell.text)) for cell in page.find("td.right")) == round(100 * float(subtotal)), page.text()
+    cost_of_user(page, directory, program, subtotal)
+    hosted_customer(page, link)
     page.go(container)
     page.says("0.5 CPU, 1024 MiB")
     page.says("37 starts 0.05 1.85")

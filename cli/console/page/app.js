@@ -4,7 +4,7 @@ import * as container from "./container.js";
 import * as cost from "./cost.js";
 import { h, heading, nodes } from "./draw.js";
 import * as find from "./find.js";
-import { KEYED, viewer } from "./key.js";
+import { fetchWithKey, viewer } from "./key.js";
 import * as ledgerView from "./ledger.js";
 import * as overview from "./overview.js";
 import { ledger } from "./panel.js";
@@ -46,10 +46,8 @@ function show() {
   document.title = `${view.querySelector("h1").textContent} - event2ledger`;
 }
 
-// Replaces the view by instructions if the console's server refuses this browser's key.
-async function checkKey() {
-  const answer = await fetch(`${KEYED}/genesis.json`, { method: "HEAD" }).catch(() => null);
-  if (answer?.status !== 403) return;
+// Replaces the view by instructions, because the console's server refuses this browser's key.
+function askForKey() {
   shown.abort();
   news.hidden = true;
   view.replaceChildren(...nodes([
@@ -59,22 +57,27 @@ async function checkKey() {
 }
 
 // Follows the server's stream of new blocks. A browser keeps only six connections to a host, so a hidden tab
-// closes its stream.
-function follow() {
-  stream?.close();
+// closes its stream. An `EventSource` could not send the key.
+async function follow() {
+  stream?.abort();
   if (document.hidden) return;
-  stream = new EventSource(`${KEYED}/api/v1/live`);
-  stream.addEventListener("height", () => ledger.dispatchEvent(new Event("block")));
-  stream.onopen = () => (news.hidden = true);
-  stream.onerror = () => {
-    // A browser reconnects by itself, unless the server has refused the stream.
-    if (stream.readyState === EventSource.CLOSED) {
-      setTimeout(follow, 5000);
-      checkKey();
+  const { signal } = (stream = new AbortController());
+  try {
+    const response = await fetchWithKey("/api/v1/live", { signal });
+    if (response.status === 403) return askForKey();
+    news.hidden = response.ok;
+    const reader = response.body.getReader();
+    // Only a comment, which keeps the connection open, is as short as three bytes.
+    for (let part; response.ok && (part = (await reader.read()).value); ) {
+      if (part.length > 3) ledger.dispatchEvent(new Event("block"));
     }
-    news.textContent = "Live updates are interrupted. Are `e2l console` and the peers running?";
-    news.hidden = false;
-  };
+  } catch {
+    // The same as the end of the stream.
+  }
+  if (signal.aborted) return;
+  news.textContent = "Live updates are interrupted. Are `e2l console` and the peers running?";
+  news.hidden = false;
+  setTimeout(() => signal.aborted || follow(), 3000);
 }
 
 document.addEventListener("click", (event) => {

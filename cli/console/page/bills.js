@@ -1,6 +1,8 @@
 // The views of tariffs, and of statements, which this page recomputes from the ledger.
-import { command, containerLink, count, facts, folded, h, heading, link, name, note, numbers, quote, share, table, transactionLink } from "./draw.js";
-import { KEYED } from "./key.js";
+import { action, save } from "./actions.js";
+import { command } from "./command.js";
+import { containerLink, count, facts, folded, h, heading, link, name, note, numbers, quote, share, table, transactionLink } from "./draw.js";
+import { fetchFile } from "./key.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
 import { span, stamp, zone } from "./time.js";
@@ -118,14 +120,22 @@ function answers(id, { statement: { issuer, customer }, state, disputes, viewer 
 // Draws the buttons for a bill. The console's server writes the bill with its proofs, and an iframe prints
 // it.
 function buttons(id) {
-  const href = `${KEYED}/api/v1/bill?${new URLSearchParams({ statement: id })}`;
-  const print = ({ target }) => {
-    target.parentNode.querySelector("iframe")?.remove();
-    target.after(h("iframe", { class: "skip", title: "The bill", src: href, onload: ({ target }) => target.contentWindow.print() }));
-  };
+  const bill = () => fetchFile(`/api/v1/bill?${new URLSearchParams({ statement: id })}`);
+  async function print(button) {
+    // The frame has this page's content security policy, under which only a script can add the bill's style.
+    const [before, style, ...after] = (await (await bill()).text()).split(/<\/?style>/);
+    const onload = ({ target: { contentWindow: frame } }) => {
+      const sheet = new frame.CSSStyleSheet();
+      sheet.replaceSync(style);
+      frame.document.adoptedStyleSheets = [sheet];
+      frame.print();
+    };
+    button.parentNode.querySelector("iframe")?.remove();
+    button.after(h("iframe", { class: "skip", title: "The bill", srcdoc: before + after.join(""), onload }));
+  }
   return h("div", { class: "bar push" },
-    h("button", { type: "button", onclick: print }, "Print"),
-    h("a", { class: "button", href, download: `bill-${id.replaceAll("/", "-")}.html` }, "Download with proof"));
+    action("Print", print),
+    action("Download with proof", async () => save(await bill(), `bill-${id.replaceAll("/", "-")}.html`)));
 }
 
 const verdict = ({ verdict, headline, reasons, advice }) => h("div", { class: `outcome ${verdict}`, role: "status" },

@@ -5,8 +5,8 @@ import { h, picture } from "./draw.js";
 const FILLS = ["accent", "second", "third", "fourth", "fifth"];
 
 // Draws the chart. `days` label the bars. `series` are { label, values }, largest first. `totals` also
-// include what is in no series. `format` writes a value with its unit.
-export function bars({ title, days, totals, series, format, zone }) {
+// include what is in no series. `format` writes a value with its unit, and `label` a day below its bar.
+export function bars({ title, days, totals, series, format, zone, others = "others", label = (day) => day.slice(5) }) {
   const largest = series.slice(0, FILLS.length);
   const most = Math.max(...totals, Number.MIN_VALUE);
   const spoken = totals.map((total, bar) => `${days[bar]}: ${format(total)}`);
@@ -30,14 +30,14 @@ export function bars({ title, days, totals, series, format, zone }) {
         context.fillText(text, Math.min(width - half, Math.max(half, middle)), y);
       };
       context.fillStyle = colour("soft");
-      if (bar % Math.ceil(56 / wide) === 0) write(days[bar].slice(5), height - 4);
+      if (bar % Math.ceil(56 / wide) === 0) write(label(days[bar]), height - 4);
       if (total && (wide > 80 || bar === totals.indexOf(most))) write(format(total), height - 25 - tall(total));
     });
   });
   canvas.onpointermove = ({ offsetX }) => (canvas.title = spoken[Math.floor((offsetX / canvas.clientWidth) * totals.length)] ?? "");
   const key = (fill, text) => h("span", {}, h("i", { class: fill }), text);
   return [canvas, h("div", { class: "legend" },
-    largest.map(({ label }, index) => key(FILLS[index], label)),
-    series.length > largest.length && key("quiet", "others"),
+    largest.map((one, index) => key(FILLS[index], one.label)),
+    series.length > largest.length && key("quiet", others),
     h("span", {}, `${title}, `, zone))];
 }

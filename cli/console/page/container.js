@@ -1,6 +1,7 @@
 // The view of one container, service or collector: its runs and its events.
 import { ofContainer } from "./cost.js";
-import { blockLink, command, count, facts, folded, h, heading, link, name, note, quote, shortId, table, transactionLink } from "./draw.js";
+import { command } from "./command.js";
+import { blockLink, count, facts, folded, h, heading, link, name, note, quote, shortId, table, transactionLink } from "./draw.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
 import { DAY, MINUTE, SECOND, span, stamp, zone } from "./time.js";

@@ -2,7 +2,8 @@
 import { quantity, state } from "./bills.js";
 import { bars } from "./chart.js";
 import { askCustomers, customers } from "./customers.js";
-import { command, facts, h, heading, link, name, note, numbers, share, table } from "./draw.js";
+import { command } from "./command.js";
+import { facts, h, heading, link, name, note, numbers, share, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { addressWith, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";

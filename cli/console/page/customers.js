@@ -1,6 +1,7 @@
 // What a provider with many customers has billed.
 import { state } from "./bills.js";
-import { command, count, h, link, name, note, numbers, share, table } from "./draw.js";
+import { command } from "./command.js";
+import { count, h, link, name, note, numbers, share, table } from "./draw.js";
 import { ask } from "./reader.js";
 
 /** @typedef {{ tariff: string, number: number, total: string, currency: string, state: string }} Bill */

@@ -1,5 +1,4 @@
 // Creates the page's elements. Untrusted texts always become text nodes, never markup.
-import { viewer } from "./key.js";
 
 // Maximum number of characters of an untrusted text that are shown.
 const LONGEST = 400;
@@ -72,19 +71,6 @@ export function share(part, all) {
 // Draws key figures in large type, each given as [value, caption, class].
 export const numbers = (all) =>
   h("div", { class: "numbers" }, all.map(([value, what, kind]) => h("div", {}, h("b", { class: kind }, value), what)));
-
-// Shows a command with a copy button. An `e2l` command gets the options that name this console's network and
-// actor.
-export function command(text) {
-  const code = h("code", {}, text);
-  viewer.then((known) => (code.textContent = text.replace(/^e2l/, () => `e2l${known?.flags ?? ""}`)));
-  // A page has no clipboard over plain HTTP, except on loopback.
-  const copy = ({ target }) => (navigator.clipboard?.writeText(text) ?? Promise.reject()).then(
-    () => (target.textContent = "Copied"),
-    () => getSelection().selectAllChildren(target.previousSibling),
-  );
-  return h("div", { class: "command" }, code, h("button", { type: "button", onclick: copy }, "Copy"));
-}
 
 // Creates a canvas that fills its container's width. `draw` gets the context, the width and height in CSS
 // pixels, and a function that looks up a colour of the style sheet. It is called again when the width or the

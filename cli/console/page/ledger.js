@@ -1,5 +1,6 @@
 // The views of blocks, transactions, actors, governance proposals and evidence.
-import { blockLink, command, containerLink, count, facts, h, heading, link, name, note, quote, table, transactionLink } from "./draw.js";
+import { command } from "./command.js";
+import { blockLink, containerLink, count, facts, h, heading, link, name, note, quote, table, transactionLink } from "./draw.js";
 import { viewer } from "./key.js";
 import { panel } from "./panel.js";
 import { collectors, peers } from "./peers.js";

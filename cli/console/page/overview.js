@@ -1,7 +1,8 @@
 // The overview: this month's cost, the decisions that await the viewer, and the running containers.
 import { action, exitCode } from "./container.js";
 import { thisMonth } from "./cost.js";
-import { command, containerLink, h, link, name, note, numbers, quote, table } from "./draw.js";
+import { command } from "./command.js";
+import { containerLink, h, link, name, note, numbers, quote, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { collectorLink, health, lastHeard, needsAttention } from "./peers.js";
 import { ask, told } from "./reader.js";

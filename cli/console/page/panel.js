@@ -1,7 +1,8 @@
 // A card that loads its own content. It has a green mark only while all that it shows was verified by this
 // page.
+import { action, save } from "./actions.js";
 import { facts, h, name, nodes, note } from "./draw.js";
-import { KEYED } from "./key.js";
+import { fetchFile } from "./key.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
 // The default pause between two readings of a live card. The pause is also at least four times the last
@@ -39,7 +40,7 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
       h("code", {}, `e2l verify ${file} --genesis genesis.json`)),
     note("For a file that proves the numbers too, use ", h("code", {}, "e2l export usage --proofs"), "."),
     h("div", { class: "bar" },
-      h("a", { href: `${KEYED}/api/v1/proofs/checkpoint?height=${height}`, download: file }, "Download the proof"),
+      action("Download the proof", async () => save(await fetchFile(`/api/v1/proofs/checkpoint?height=${height}`), file)),
       h("button", { class: "push", onclick: () => dialog.close(), autofocus: true }, "Close")),
   ]));
   dialog.showModal();

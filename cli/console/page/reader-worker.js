@@ -1,27 +1,9 @@
 // Runs the verifier in a web worker, so that the page stays responsive. The worker fetches the peers'
-// answers, and the verifier checks them against the genesis. Calls follow the component model's canonical
-// ABI: a string is UTF-8, passed as a pointer and a length.
+// answers, and the verifier checks them against the genesis.
+import { bind } from "./abi.js";
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-let wasm;
-
-function put(bytes) {
-  const place = wasm.cabi_realloc(0, 0, 1, bytes.length) >>> 0;
-  new Uint8Array(wasm.memory.buffer, place, bytes.length).set(bytes);
-  return [place, bytes.length];
-}
-
-const putText = (text) => put(encoder.encode(text));
-
-// Calls an export of the verifier that returns a string.
-function textOf(name, ...values) {
-  const result = wasm[name](...values);
-  const [place, length] = new Uint32Array(wasm.memory.buffer, result, 2);
-  const text = decoder.decode(new Uint8Array(wasm.memory.buffer, place, length));
-  wasm[`cabi_post_${name}`](result);
-  return text;
-}
+const headers = { authorization: `Bearer ${self.name}` };
+let wasm, put, putText, textOf;
 
 // Retries a request. A browser drops its requests when the machine's network changes, even those to loopback.
 const retried = (load, tries = 3) => load().catch(async (error) => {
@@ -33,9 +15,9 @@ const retried = (load, tries = 3) => load().catch(async (error) => {
 const ready = (async () => {
   const [module, trusted] = await retried(() => Promise.all([
     WebAssembly.instantiateStreaming(fetch("verifier.wasm")),
-    fetch(`${self.name}/trusted.json`).then((answer) => answer.text()),
+    fetch("/trusted.json", { headers }).then((answer) => answer.text()),
   ]));
-  wasm = module.instance.exports;
+  ({ wasm, put, putText, textOf } = bind(module.instance));
   const why = textOf("trust", ...putText(trusted));
   if (why) throw new Error(`The genesis or the checkpoint cannot be trusted: ${why}`);
 })();
@@ -53,7 +35,7 @@ async function reasonOf(response) {
 
 function fetchProof(path) {
   const fetched = retried(async () => {
-    const response = await fetch(`${self.name}/api/v1/proofs/${path}`, { cache: "no-store" });
+    const response = await fetch(`/api/v1/proofs/${path}`, { headers, cache: "no-store" });
     return response.ok ? { content: await response.arrayBuffer() } : { why: await reasonOf(response) };
   });
   return fetched.catch(() => ({ why: "The console's program does not answer. Is `e2l console` still running?" }));

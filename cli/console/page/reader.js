@@ -1,8 +1,8 @@
 // Sends questions to the verifier. An answer is either proven from the genesis, or fails.
-import { KEYED } from "./key.js";
+import { fetchWithKey, KEY } from "./key.js";
 
-// A worker has no local storage, so it gets the key's path as its name.
-const worker = new Worker(new URL("reader-worker.js", import.meta.url), { type: "module", name: KEYED });
+// A worker has no local storage, so it gets the key as its name.
+const worker = new Worker(new URL("reader-worker.js", import.meta.url), { type: "module", name: KEY });
 const waiting = new Map();
 let lastNumber = 0;
 // The highest block that this page has verified. An answer as of an older block may hide what came since.
@@ -37,7 +37,7 @@ export function ask(question, { signal, progress }) {
 
 // Fetches an answer from the console's server, without verifying it.
 export async function told(path, signal) {
-  const response = await fetch(`${KEYED}/api/v1/${path}`, { signal });
+  const response = await fetchWithKey(`/api/v1/${path}`, { signal });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.error);
   return { answer };

@@ -11,6 +11,7 @@ use crate::commands::export::ExportArgs;
 use crate::commands::history::HistoryArgs;
 use crate::commands::network::NetworkCommand;
 use crate::commands::peer::PeerCommand;
+use crate::commands::portal::PortalArgs;
 use crate::commands::proposal::ProposalCommand;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
 use crate::commands::status::StatusArgs;
@@ -31,7 +32,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ),
     (
         "Providers and customers",
-        &["tariff", "customer", "statement", "reconcile"],
+        &["tariff", "customer", "statement", "portal", "reconcile"],
     ),
     ("Administrators", &["network", "proposal"]),
     ("Operators and auditors", &["status", "doctor", "peer", "bench"]),
@@ -113,6 +114,11 @@ pub enum Command {
     /// Compute, issue, accept or dispute bills
     #[command(subcommand)]
     Statement(StatementCommand),
+    /// Serve your customers' page, and an API for your control panel
+    ///
+    /// It also takes backups, and can close the month, mail the bills and send webhooks. `e2l customer link` prints a
+    /// customer's link.
+    Portal(PortalArgs),
     /// Compare another system's bill with the ledger
     ///
     /// It compares run by run. Exit code 1 if they differ.

@@ -33,8 +33,18 @@ pub struct CliError {
     exit: Exit,
     /// Whether standard output was closed (as by `| head`), so that no message is printed.
     quiet: bool,
-    /// Whether no peer has answered as asked.
-    of_network: bool,
+    cause: Cause,
+}
+
+/// Where the cause of a failure lies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// In what was asked.
+    Request,
+    /// No peer has answered as asked, so another question would fail too.
+    Network,
+    /// In a file of this machine.
+    Machine,
 }
 
 /// Result of a command.
@@ -47,7 +57,7 @@ impl CliError {
             next: next.into(),
             exit,
             quiet: false,
-            of_network: false,
+            cause: Cause::Request,
         }
     }
 
@@ -76,7 +86,10 @@ impl CliError {
             io::ErrorKind::StorageFull => "free space on that disk",
             _ => "check the path and the disk",
         };
-        Self::usage(format!("cannot {doing} {}: {error}", path.display()), next)
+        Self {
+            cause: Cause::Machine,
+            ..Self::usage(format!("cannot {doing} {}: {error}", path.display()), next)
+        }
     }
 
     /// Adds a sentence to the next step.
@@ -101,9 +114,9 @@ impl CliError {
         &self.next
     }
 
-    /// Whether the peers are the cause, so that another question would fail too.
-    pub fn is_of_network(&self) -> bool {
-        self.of_network
+    /// Returns where the cause lies.
+    pub fn cause(&self) -> Cause {
+        self.cause
     }
 
     /// Whether no message should be printed, because standard output was closed.
@@ -138,10 +151,12 @@ impl From<DevnetError> for CliError {
 
 impl From<e2l_customers::FileError> for CliError {
     fn from(error: e2l_customers::FileError) -> Self {
-        Self::usage(
-            error,
-            "run as the user who owns it, restore it from a backup, or name another with E2L_CUSTOMERS",
-        )
+        let next =
+            "run as the user who owns it, restore it from a backup, or name another with E2L_CUSTOMERS";
+        Self {
+            cause: Cause::Machine,
+            ..Self::usage(error, next)
+        }
     }
 }
 
@@ -264,7 +279,7 @@ impl From<ClientError> for CliError {
             ),
         };
         Self {
-            of_network: true,
+            cause: Cause::Network,
             ..Self::new(exit, error, next)
         }
     }

@@ -3,9 +3,10 @@
 use crate::args::{Cli, Command};
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
+use crate::commands::portal::{PortalArgs, PortalCommand};
 use crate::commands::{
-    bench, chaincode, console, customer, demo, doctor, events, export, history, network, peer, proposal,
-    shell, statement, status, tariff, usage, verify,
+    bench, chaincode, console, customer, demo, doctor, events, export, history, network, peer, portal,
+    proposal, shell, statement, status, tariff, usage, verify,
 };
 use crate::error::{CliError, CliResult, Exit};
 use crate::output::format_from_variable;
@@ -22,7 +23,16 @@ use tracing_subscriber::EnvFilter;
 pub fn main() -> ExitCode {
     e2l_runtime::serve_trials();
     let cli = Cli::from_arg_matches(&Cli::grouped().get_matches()).unwrap_or_else(|error| error.exit());
-    start_log(cli.global.verbose);
+    // A service logs what it does without being asked.
+    let is_service = matches!(cli.command, Command::Portal(PortalArgs { command: None, .. }));
+    start_log(
+        cli.global.verbose,
+        if is_service {
+            "error,e2l_portal=info"
+        } else {
+            "error"
+        },
+    );
     exit_code(dispatch(&cli))
 }
 
@@ -33,7 +43,7 @@ pub fn run_program(
     output: Option<Format>,
     run: impl AsyncFnOnce(Format) -> CliResult<()>,
 ) -> ExitCode {
-    start_log(verbose);
+    start_log(verbose, "error");
     let variable = std::env::var("E2L_OUTPUT").ok();
     let named = match output {
         Some(format) => Ok(Some(format)),
@@ -54,8 +64,8 @@ fn exit_code(result: CliResult<()>) -> ExitCode {
     }
 }
 
-fn start_log(verbose: u8) {
-    let level = ["error", "info", "debug", "trace"][usize::from(verbose.min(3))];
+fn start_log(verbose: u8, quiet: &str) {
+    let level = [quiet, "info", "debug", "trace"][usize::from(verbose.min(3))];
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level));
     let logged = tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -165,6 +175,13 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Customer(command) => {
             let role = command.role();
             with_session(settings()?, role, async |s| customer::run(s, command).await)
+        }
+        Command::Portal(PortalArgs {
+            command: Some(PortalCommand::Init(args)),
+            ..
+        }) => portal::init(args),
+        Command::Portal(args) => {
+            with_session(settings()?, Role::Finance, async |s| portal::run(s, args).await)
         }
         Command::Reconcile(args) => with_session(settings()?, Role::Client, async |s| {
             statement::reconcile(s, args).await

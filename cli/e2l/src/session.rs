@@ -24,7 +24,7 @@ use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// A command's context: the caller's identity, a client of the peers, the trust anchor and the output format.
@@ -46,6 +46,8 @@ pub struct Session {
     timeout: Duration,
     /// See [`Session::flags`].
     flags: String,
+    /// Where warnings go, if not to standard error.
+    warnings: Option<Arc<Mutex<Vec<String>>>>,
 }
 
 impl Session {
@@ -103,6 +105,7 @@ impl Session {
         Ok(Self {
             customers,
             flags,
+            warnings: None,
             client: LedgerClient::following(peers, &tls, options, introduction)?,
             anchor,
             genesis: material.genesis,
@@ -397,12 +400,37 @@ impl Session {
 
     /// Prints a note to standard error.
     pub fn note(&self, text: &str) {
-        say_wrapped(Style::Dim, text);
+        if self.warnings.is_none() {
+            say_wrapped(Style::Dim, text);
+        }
     }
 
     /// Prints a warning to standard error.
     pub fn warn(&self, text: &str) {
-        say_wrapped(Style::Warn, &format!("warning: {text}"));
+        match &self.warnings {
+            Some(all) => all
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push(text.to_owned()),
+            None => say_wrapped(Style::Warn, &format!("warning: {text}")),
+        }
+    }
+
+    /// Returns a copy of the session that drops its notes, and keeps its warnings for [`take_warnings`](Self::take_warnings).
+    pub fn collecting_warnings(&self) -> Self {
+        Self {
+            warnings: Some(Arc::default()),
+            ..self.clone()
+        }
+    }
+
+    /// Takes the warnings that were collected so far.
+    pub fn take_warnings(&self) -> Vec<String> {
+        let taken = self
+            .warnings
+            .as_ref()
+            .map(|all| std::mem::take(&mut *all.lock().unwrap_or_else(PoisonError::into_inner)));
+        taken.unwrap_or_default()
     }
 }
 

@@ -13,6 +13,8 @@ use std::time::Duration;
 
 /// The demo's directory, used when nothing else is named.
 pub const DEMO_DIR: &str = "e2l-demo";
+/// Where the packages and images keep their daemons' directories.
+pub const INSTALLED_DIR: &str = "/var/lib/e2l";
 /// Longest wait for an answer when nothing else is set.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -20,7 +22,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(next_help_heading = "Global options")]
 pub struct Global {
-    /// Directory of a network [env: E2L_NETWORK; default: ./e2l-demo where it exists]
+    /// Directory of a network [env: E2L_NETWORK; default: ./e2l-demo, or else this machine's portal]
     #[arg(long, global = true, value_name = "DIR", conflicts_with = "profile")]
     pub network: Option<PathBuf>,
     /// Act for this actor, and ask its peer first [env: E2L_ACTOR; default: the network's first actor]
@@ -121,8 +123,8 @@ impl Global {
         self.actor.clone().or_else(|| set(around, "E2L_ACTOR"))
     }
 
-    /// Whether a flag, an environment variable or a demo directory in the current directory selects a
-    /// network.
+    /// Whether a flag, an environment variable, a demo directory in the current directory or an installed portal
+    /// selects a network.
     pub fn names_a_network(&self, around: &Environment<'_>) -> bool {
         let variable = |name| set(around, name).is_some();
         self.network.is_some()
@@ -130,6 +132,7 @@ impl Global {
             || variable("E2L_NETWORK")
             || variable("E2L_PROFILE")
             || around.directory.join(DEMO_DIR).exists()
+            || installed_profile().exists()
     }
 
     /// Returns the checkpoint file that the flag, the environment or the profile names.
@@ -169,6 +172,9 @@ impl Global {
             return Ok(IdentitySource::Network(network));
         }
         let demo = around.directory.join(DEMO_DIR);
+        if !demo.exists() && installed_profile().exists() {
+            return Ok(IdentitySource::Profile(Profile::load(&installed_profile())?));
+        }
         if !demo.exists() {
             return Err(CliError::usage(
                 format!("no network is named, and there is no ./{DEMO_DIR} here"),
@@ -191,6 +197,11 @@ impl Global {
         };
         parse_duration(&text).map_err(|why| CliError::usage(format!("{place}: {why}"), "correct it"))
     }
+}
+
+/// Returns the profile of this machine's portal, which applies when nothing else is named. Only root and the portal see it.
+fn installed_profile() -> PathBuf {
+    Path::new(INSTALLED_DIR).join("portal/profile.toml")
 }
 
 /// Returns an environment variable, unless it is unset or empty.

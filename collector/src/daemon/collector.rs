@@ -573,7 +573,7 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
             Box::new(KubernetesSource::new(socket, namespaces, engine, stats.clone()))
         }
         SourceSpec::Replay(path) => Box::new(ReplaySource::new(path, options.replay_pace)),
-        SourceSpec::Sample(first_day) => Box::new(SampleSource::new(*first_day)),
+        SourceSpec::Sample(sample, first_day) => Box::new(SampleSource::new(*sample, *first_day)),
         SourceSpec::Synthetic => Box::new(SyntheticSource::new(
             options.testing.synthetic.clone(),
             stats.clone(),

@@ -1,4 +1,4 @@
-//! The demo's source: the events of a fictional shop's host, starting on a given day.
+//! The demo's source: the events of a fictional shop or of hosted customers, starting on a given day.
 //!
 //! Past events are emitted at once, and later ones when they are due. The events depend only on the first
 //! day, so a restarted collector can continue after the last event that it has consumed.
@@ -9,6 +9,7 @@ use crate::base::clock::now_nano;
 use crate::events::own_event;
 use crate::reconcile::is_restatement_due;
 use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced};
+use crate::source::spec::{Sample, SourceSpec};
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Day, Event};
 use futures::future::BoxFuture;
@@ -21,13 +22,14 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The source that emits the demo's sample events.
 pub struct SampleSource {
+    sample: Sample,
     first_day: Day,
 }
 
 impl SampleSource {
-    /// Creates a source for a shop that opens on `first_day`.
-    pub fn new(first_day: Day) -> Self {
-        Self { first_day }
+    /// Creates a source whose events begin on `first_day`.
+    pub fn new(sample: Sample, first_day: Day) -> Self {
+        Self { sample, first_day }
     }
 
     /// Emits the shop's events. Returns `None` when `events` is closed.
@@ -48,7 +50,7 @@ impl SampleSource {
             source: Some(self.name()),
             ..Heartbeat::default()
         };
-        let (mut shop, mut position) = (Shop::new(self.first_day, &resume.collector), 0);
+        let (mut shop, mut position) = (Shop::new(self.sample, self.first_day, &resume.collector), 0);
         let mut restated_nano = 0;
         loop {
             let now = now_nano();
@@ -79,7 +81,7 @@ impl SampleSource {
 
 impl Source for SampleSource {
     fn name(&self) -> String {
-        format!("sample:{}", self.first_day)
+        SourceSpec::Sample(self.sample, self.first_day).to_string()
     }
 
     fn repeats(&self) -> bool {

@@ -25,8 +25,17 @@ pub enum SourceSpec {
     Replay(PathBuf),
     /// Generated events, for tests and benchmarks.
     Synthetic,
-    /// The events of the demo's fictional shop, starting on this day.
-    Sample(Day),
+    /// The demo's fictional events, starting on this day.
+    Sample(Sample, Day),
+}
+
+/// Whose events the demo invents.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sample {
+    /// One shop's.
+    Shop,
+    /// Those of a dozen hosted customers.
+    Hosting,
 }
 
 /// The error for an invalid value of `--source`.
@@ -65,7 +74,10 @@ impl FromStr for SourceSpec {
             Some(("containerd", path)) if !path.is_empty() => Ok(Self::Containerd(Some(path.into()))),
             Some(("kubernetes", path)) if !path.is_empty() => Ok(Self::Kubernetes(Some(path.into()))),
             Some(("replay", path)) if !path.is_empty() => Ok(Self::Replay(path.into())),
-            Some(("sample", day)) if let Some(day) = Day::parse(day) => Ok(Self::Sample(day)),
+            Some(("sample", day)) if let Some(day) = Day::parse(day) => Ok(Self::Sample(Sample::Shop, day)),
+            Some(("sample-hosting", day)) if let Some(day) = Day::parse(day) => {
+                Ok(Self::Sample(Sample::Hosting, day))
+            }
             _ => Err(SourceSpecError(text.to_owned())),
         }
     }
@@ -98,7 +110,8 @@ impl fmt::Display for SourceSpec {
             Self::Kubernetes(Some(path)) => write!(f, "kubernetes:{}", path.display()),
             Self::Replay(path) => write!(f, "replay:{}", path.display()),
             Self::Synthetic => f.write_str("synthetic"),
-            Self::Sample(day) => write!(f, "sample:{day}"),
+            Self::Sample(Sample::Shop, day) => write!(f, "sample:{day}"),
+            Self::Sample(Sample::Hosting, day) => write!(f, "sample-hosting:{day}"),
         }
     }
 }

@@ -63,8 +63,9 @@ fn gap(name: &str, from: i64, to: i64) -> Event {
 
 /// Every byte of a file, with its proofs unpacked.
 pub fn decoded(file: &StatementFile) -> String {
-    String::from_utf8_lossy(&file.answers().unwrap().to_pieces()).into_owned()
-        + &serde_json::to_string(file).unwrap()
+    let mut proofs = Vec::new();
+    file.answers().unwrap().write_pieces(&mut proofs).unwrap();
+    String::from_utf8_lossy(&proofs).into_owned() + &serde_json::to_string(file).unwrap()
 }
 
 fn is_private(file: &StatementFile) -> bool {

@@ -8,6 +8,7 @@ mod events_contract;
 mod execution;
 mod governance;
 mod large_outputs;
+mod outlook;
 mod preparations;
 mod private_bills;
 mod query_reads;

@@ -55,6 +55,7 @@ pub use error::BillingError;
 pub use fetch::{Draft, Fetcher, Until, fetch_accounts};
 pub use file::{
     Details, Salted, StatementFile, UnreadableFile, difference as page_difference, is_saved_by_browser,
+    pack_proofs, unpack_proofs,
 };
 pub use money::{Exact, decimals_of, exact, fixed, parse as parse_exact, round, shortened, sum_in_words};
 pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
@@ -64,6 +65,7 @@ pub use pricing::evidence::{Evidence, Recordings};
 pub use pricing::findings::Findings;
 pub use pricing::journal::{Dates, Sums};
 pub use pricing::lines::run_parts::{RunPart, sort_by_container};
+pub use pricing::outlook::{Outlook, Present, RunningCost};
 pub use pricing::parties::Succession;
 pub use pricing::preview::{Affected, Preview};
 pub use pricing::statement::Pricing;

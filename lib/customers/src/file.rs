@@ -1,26 +1,24 @@
-//! The SQLite file with the customers' names, addresses and the texts of their disputes.
+//! The SQLite file with the customers' names, addresses and the texts of their disputes, and with all that the portal keeps.
 
 use e2l_billing::Salted;
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::{Connection, OptionalExtension, Params, Row, TransactionBehavior};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::error::Error;
 use std::fs::{File, Permissions};
+use std::io::ErrorKind;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// The version of the file's format.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// The default journal is deleted after each transaction, and these settings keep other copies off the disk.
 const SETTINGS: &str = "PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA busy_timeout = 30000;";
-const SCHEMA: &str = "
-    BEGIN IMMEDIATE;
-    CREATE TABLE IF NOT EXISTS personal (digest TEXT PRIMARY KEY, handle TEXT NOT NULL, json TEXT NOT NULL) STRICT;
-    CREATE TABLE IF NOT EXISTS erased (handle TEXT PRIMARY KEY) STRICT;
-    PRAGMA user_version = 1;
-    COMMIT;";
+const SCHEMA: &str = include_str!("schema.sql");
+/// The tables whose rows go when the customer in their `handle` is erased.
+const PERSONAL_TABLES: [&str; 4] = ["personal", "links", "preferences", "outbox"];
 
-type Cause = Box<dyn Error + Send + Sync>;
+pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 
 /// The customers' file cannot be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -45,15 +43,24 @@ pub struct CustomerFile {
 
 /// Creates a file, or keeps one that exists, and lets only its owner read it.
 fn create_private(path: &Path) -> std::io::Result<()> {
-    let file = File::options().create(true).append(true).mode(0o600).open(path)?;
-    file.set_permissions(Permissions::from_mode(0o600))
+    // Closing a descriptor of a file drops the locks of all of this process's connections, so one that exists is not opened.
+    match File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)
+    {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
+        _ => std::fs::set_permissions(path, Permissions::from_mode(0o600)),
+    }
 }
 
 fn connect(path: &Path) -> Result<Connection, Cause> {
-    let connection = Connection::open(path)?;
+    let mut connection = Connection::open(path)?;
+    connection.set_transaction_behavior(TransactionBehavior::Immediate);
     connection.execute_batch(SETTINGS)?;
     match connection.pragma_query_value(None, "user_version", |row| row.get(0))? {
-        0 => connection.execute_batch(SCHEMA)?,
+        0..VERSION => connection.execute_batch(SCHEMA)?,
         VERSION => {}
         later => return Err(format!("it has version {later}, which only a later release reads").into()),
     }
@@ -82,17 +89,37 @@ impl CustomerFile {
         FileError { path, cause }
     }
 
-    fn read<T: Default>(&self, query: impl FnOnce(&Connection) -> Result<T, Cause>) -> Result<T, FileError> {
+    pub(crate) fn read<T: Default>(
+        &self,
+        query: impl FnOnce(&Connection) -> Result<T, Cause>,
+    ) -> Result<T, FileError> {
         let found = self.connection.as_ref().map_or_else(|| Ok(T::default()), query);
         found.map_err(|cause| self.error(cause))
     }
 
-    fn write(&mut self, change: impl FnOnce(&mut Connection) -> Result<(), Cause>) -> Result<(), FileError> {
-        // Closing another descriptor of the file would drop SQLite's locks, so none is open meanwhile.
-        self.connection = None;
+    /// Returns the rows of a query, each converted by `each`.
+    pub(crate) fn rows<T>(
+        &self,
+        query: &str,
+        parameters: impl Params,
+        each: impl FnMut(&Row<'_>) -> rusqlite::Result<T>,
+    ) -> Result<Vec<T>, FileError> {
+        self.read(|connection| {
+            Ok(connection
+                .prepare(query)?
+                .query_map(parameters, each)?
+                .collect::<Result<_, _>>()?)
+        })
+    }
+
+    pub(crate) fn write<T>(
+        &mut self,
+        change: impl FnOnce(&mut Connection) -> Result<T, Cause>,
+    ) -> Result<T, FileError> {
         let written = (|| {
             create_private(&self.path)?;
-            change(self.connection.insert(connect(&self.path)?))
+            let connection = self.connection.take().map_or_else(|| connect(&self.path), Ok)?;
+            change(self.connection.insert(connection))
         })();
         written.map_err(|cause| self.error(cause))
     }
@@ -106,6 +133,15 @@ impl CustomerFile {
             let json: Option<String> = json.optional()?;
             Ok(json.map(|json| serde_json::from_str(&json)).transpose()?)
         })
+    }
+
+    /// Returns the text of a dispute or an answer, if it is this customer's.
+    pub fn text(&self, handle: &str, digest: &str) -> Result<Option<Salted<String>>, FileError> {
+        let query = "SELECT json FROM personal WHERE digest = ?1 AND handle = ?2";
+        let json = self
+            .rows(query, [digest, handle], |row| row.get::<_, String>(0))?
+            .pop();
+        Ok(json.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     /// Stores values, each with its customer's handle: all or none.
@@ -123,11 +159,13 @@ impl CustomerFile {
         })
     }
 
-    /// Removes all of a customer's values without a trace, and notes the handle.
+    /// Removes all of a customer's values, links, preferences and unsent mail without a trace, and notes the handle.
     pub fn erase(&mut self, handle: &str) -> Result<(), FileError> {
         self.write(|connection| {
             let transaction = connection.transaction()?;
-            transaction.execute("DELETE FROM personal WHERE handle = ?1", [handle])?;
+            for table in PERSONAL_TABLES {
+                transaction.execute(&format!("DELETE FROM {table} WHERE handle = ?1"), [handle])?;
+            }
             transaction.execute("INSERT OR IGNORE INTO erased VALUES (?1)", [handle])?;
             transaction.commit()?;
             // Pages that were split earlier may still have copies of the rows.
@@ -217,7 +255,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         Connection::open(file.path())
             .unwrap()
-            .execute_batch("PRAGMA user_version = 2")
+            .execute_batch("PRAGMA user_version = 3")
             .unwrap();
         let error = CustomerFile::open(file.path()).err().unwrap().to_string();
         assert!(error.contains("only a later release"), "{error}");

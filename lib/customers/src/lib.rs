@@ -1,4 +1,5 @@
-//! A provider's customers. The ledger has their accounts, and one SQLite file has what is personal.
+//! A provider's customers. The ledger has their accounts, and one SQLite file has what is personal, and the
+//! portal's keys, links and unsent messages.
 //!
 //! An [`Editor`] turns what a person asks for into the messages that the billing contract takes, and into the details that
 //! the [`CustomerFile`] must have before they are sent. The ledger gets only a salted digest of those:
@@ -21,12 +22,22 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod access;
+mod customer;
 mod editor;
 mod fields;
 mod file;
 mod import;
+mod outbox;
+mod preferences;
+mod requests;
 
-pub use editor::{Edit, Editor, Owners, Request, in_words};
+pub use access::{ApiKey, Link};
+pub use customer::{Customer, owner, short_owner};
+pub use editor::{Edit, Editor, Owners, Request};
 pub use fields::{DETAIL_FIELDS, DetailFields};
 pub use file::{CustomerFile, FileError, salted};
 pub use import::Row;
+pub use outbox::{Channel, Delivery, Notice};
+pub use preferences::Preferences;
+pub use requests::Attempt;

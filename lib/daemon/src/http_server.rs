@@ -1,8 +1,9 @@
-//! A plain HTTP/1 server for metrics and the console.
+//! An HTTP/1 server for metrics, the console and the portal.
 //!
 //! Untrusted clients may be able to connect. So it limits the number of connections, and the size and time of
 //! a request's header. `axum::serve` has no such limits.
 
+use crate::https::Protection;
 use axum::Router;
 use axum::serve::Listener;
 use hyper::server::conn::http1;
@@ -21,9 +22,20 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Most open connections; further ones wait. The limit leaves a peer enough file descriptors for its
 /// database.
 const MAX_CONNECTIONS: usize = 128;
+/// The same for browsers, each of which opens up to six.
+const MAX_BROWSER_CONNECTIONS: usize = 768;
 
 /// Answers requests with these routes. It never returns. Dropping the future closes all its connections.
-pub async fn serve_http(mut listener: TcpListener, routes: Router) -> Infallible {
+pub async fn serve_browsers(listener: TcpListener, routes: Router, protection: Protection) -> Infallible {
+    serve(listener, routes, protection, MAX_BROWSER_CONNECTIONS).await
+}
+
+/// Like [`serve_browsers`], for a few programs and without TLS.
+pub async fn serve_http(listener: TcpListener, routes: Router) -> Infallible {
+    serve(listener, routes, Protection::NONE, MAX_CONNECTIONS).await
+}
+
+async fn serve(mut listener: TcpListener, routes: Router, protection: Protection, most: usize) -> Infallible {
     let mut connections = JoinSet::new();
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())
@@ -31,7 +43,7 @@ pub async fn serve_http(mut listener: TcpListener, routes: Router) -> Infallible
         .max_buf_size(MAX_HEADER_BYTES);
     loop {
         while connections.try_join_next().is_some() {}
-        if connections.len() >= MAX_CONNECTIONS {
+        if connections.len() >= most {
             connections.join_next().await;
         }
         // axum's `accept` logs an error, pauses, and tries again.
@@ -40,7 +52,17 @@ pub async fn serve_http(mut listener: TcpListener, routes: Router) -> Infallible
         // ignored, because it only makes responses slower.
         drop(stream.set_nodelay(true));
         let service = TowerToHyperService::new(routes.clone());
-        connections.spawn(http.serve_connection(TokioIo::new(stream), service));
+        let (http, tls) = (http.clone(), protection.tls.clone());
+        connections.spawn(async move {
+            let Some(tls) = tls else {
+                return http.serve_connection(TokioIo::new(stream), service).await.ok();
+            };
+            let stream = tokio::time::timeout(HEADER_TIMEOUT, tls.accept(stream))
+                .await
+                .ok()?
+                .ok()?;
+            http.serve_connection(TokioIo::new(stream), service).await.ok()
+        });
     }
 }
 

@@ -23,6 +23,7 @@
 mod checkup;
 mod engine_profile;
 mod http_server;
+mod https;
 mod log;
 mod log_writer;
 mod metrics;
@@ -33,7 +34,8 @@ mod shutdown;
 
 pub use checkup::{Checkup, Unwritable, act_as_owner, check_writable};
 pub use engine_profile::engine_of;
-pub use http_server::serve_http;
+pub use http_server::serve_browsers;
+pub use https::{HttpsError, Protection, TlsFiles};
 pub use log::{LogError, exit_code, say_ready, start_log};
 pub use log_writer::Log;
 pub use metrics::{Metrics, Series};

@@ -58,7 +58,7 @@ fn bills_by_month(record: &Record) -> impl Iterator<Item = (String, &Issued)> {
 }
 
 /// Returns whether a customer has time before the month of `now_nano` that no statement has.
-fn is_unbilled(record: &Record, now_nano: i64) -> bool {
+pub fn is_unbilled(record: &Record, now_nano: i64) -> bool {
     let versions = record.agreed(u32::MAX).unwrap_or_default();
     versions
         .first()

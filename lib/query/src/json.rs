@@ -27,7 +27,8 @@ impl<'de> Deserialize<'de> for Time {
 
 impl Serialize for Span {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_f64(self.0 as f64 / 1e6)
+        // A float has too few digits for a time's nanoseconds, but whole milliseconds must stay whole.
+        serializer.serialize_f64((self.0 / 1_000_000) as f64 + (self.0 % 1_000_000) as f64 / 1e6)
     }
 }
 
@@ -39,4 +40,19 @@ pub fn text<S: Serializer>(value: &impl Display, serializer: S) -> Result<S::Ok,
 /// Writes a value as its text, or as null.
 pub fn optional_text<S: Serializer>(value: &Option<impl Display>, serializer: S) -> Result<S::Ok, S::Error> {
     value.as_ref().map(ToString::to_string).serialize(serializer)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Time;
+
+    #[test]
+    fn whole_milliseconds_are_read_as_they_were_written() {
+        for time in (0..1000).map(|step| Time((1_799_421_494_000 + step) * 1_000_000)) {
+            assert_eq!(
+                serde_json::from_str::<Time>(&serde_json::to_string(&time).unwrap()).unwrap(),
+                time
+            );
+        }
+    }
 }

@@ -29,6 +29,7 @@
 //! ```
 
 mod accept;
+mod account;
 mod bill;
 mod check;
 mod cost;
@@ -49,10 +50,13 @@ mod usage;
 mod verdict;
 
 pub use accept::Acceptance;
+pub use account::{
+    AccountAnswer, AccountBill, AccountCost, AccountQuestion, BillSummary, HourlyCost, Overview, Prices,
+};
 pub use bill::{InvalidBill, VerifiedBill, verify_bill};
 pub use check::CheckedStatement;
 pub use cost::{ContainerCost, CostRow, Costs, Days, Group, Heading, LastStatement, PeriodCost};
-pub use customers::{CustomerBill, Customers};
+pub use customers::{CustomerBill, Customers, is_unbilled};
 pub use error::{QueryError, QueryResult};
 pub use find::{Found, Hit};
 pub use history::{History, RecordedEvents};

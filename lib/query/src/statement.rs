@@ -8,7 +8,7 @@ use crate::tariffs::Message;
 use crate::verdict::Verdict;
 use e2l_billing::contract::{Basis, TariffAction};
 use e2l_billing::{
-    Note, Pricing, Record, Row, RunPart, State, Statement, TariffName, shortened, sort_by_container,
+    Exact, Note, Pricing, Record, Row, RunPart, State, Statement, TariffName, shortened, sort_by_container,
 };
 use e2l_reader::Source;
 use serde::Serialize;
@@ -73,6 +73,13 @@ impl<S: Source> Reader<'_, S> {
     pub async fn statement(&self, name: &TariffName, number: u32) -> QueryResult<RecomputedStatement, S> {
         let mut checked = self.check(name, number).await?;
         self.check_other_tariffs(&mut checked).await?;
+        Ok(RecomputedStatement::of(checked, self.viewer, usize::MAX).0)
+    }
+}
+
+impl RecomputedStatement {
+    /// Prepares a statement for display, with the first `listed` runs of each line. Also returns how many each line has.
+    pub(crate) fn of(checked: CheckedStatement, viewer: &str, listed: usize) -> (Self, Vec<usize>) {
         let CheckedStatement {
             record,
             evidence,
@@ -80,22 +87,30 @@ impl<S: Source> Reader<'_, S> {
             verdict,
         } = checked;
         let mut runs = Pricing::of(&evidence).runs();
-        runs.iter_mut().for_each(|parts| sort_by_container(parts));
-        let services = statement.services.iter();
-        Ok(RecomputedStatement {
+        for parts in &mut runs {
+            // Time in which a container may have run is no run, unless it is billed.
+            parts.retain(|part| part.run.is_some() || part.exact != Exact::default());
+            sort_by_container(parts);
+        }
+        let (number, services) = (statement.number, statement.services.iter());
+        let recomputed = Self {
             state: record.state_of(number),
             period: statement.period_in_words(),
-            viewer: self.viewer.to_owned(),
+            viewer: viewer.to_owned(),
             rows: statement.rows(),
             sums: statement.sums(),
             notes: statement.notes(),
             services: Vec::from_iter(services.map(|one| (one.group.to_string(), one.amount.clone()))),
             disputes: disputes(&record, number),
             said: record.messages_about(number).map(Message::from).collect(),
-            runs: Vec::from_iter(runs.iter().map(|parts| parts.iter().map(billed_run).collect())),
+            runs: Vec::from_iter(
+                runs.iter()
+                    .map(|parts| parts.iter().take(listed).map(billed_run).collect()),
+            ),
             statement,
             verdict,
-        })
+        };
+        (recomputed, runs.iter().map(Vec::len).collect())
     }
 }
 

@@ -1,6 +1,7 @@
 //! A provider whose customers have accounts.
 
 mod import;
+mod portal;
 mod quarter;
 
 use super::statements::words;

@@ -179,7 +179,7 @@ fn a_browser_verifies_what_ran_and_shows_it() {
 
 /// A request without the key, or with another host name, is refused.
 fn is_closed_to_others(entrance: &str) {
-    let (address, key) = entrance.split_once("/enter/").unwrap();
+    let (address, key) = entrance.split_once("/#key=").unwrap();
     let status = |arguments: &[&str]| {
         let output = Command::new("curl")
             .args(["-s", "-o", "/dev/null", "-w", "%{http_code}"])
@@ -197,15 +197,18 @@ fn is_closed_to_others(entrance: &str) {
     assert_eq!(status(&[&api, "-H", "Authorization: Bearer 0"]), "403");
     assert_eq!(status(&[&api, "-H", &bearer, "-H", "Host: evil.example"]), "421");
     assert_eq!(status(&[&api, "-H", &bearer, "-X", "POST"]), "405");
-    for path in ["enter/0", "trusted.json", "genesis.json", "key/0/api/v1/events"] {
+    for path in [
+        "trusted.json",
+        "genesis.json",
+        &format!("key/{key}/api/v1/events"),
+    ] {
         assert_eq!(status(&[&format!("{address}/{path}")]), "403", "{path}");
     }
-    let keyed = format!("{address}/key/{key}/api/v1/events");
-    assert_eq!(status(&[&keyed, "-H", "Cookie: n=Müller"]), "200");
+    assert_eq!(status(&[&api, "-H", &bearer, "-H", "Cookie: n=Müller"]), "200");
 }
 
 fn ends_while_a_page_listens(mut console: Console) {
-    let (address, key) = console.entrance.split_once("/enter/").unwrap();
+    let (address, key) = console.entrance.split_once("/#key=").unwrap();
     let (live, bearer) = (
         format!("{address}/api/v1/live"),
         format!("Authorization: Bearer {key}"),

@@ -152,11 +152,24 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
     });
     assert_eq!(Vec::from_iter(codes), [0, 0, 0, 1], "list, verify, forge, verify");
 
-    let entrance = output
-        .split_whitespace()
-        .find(|word| word.starts_with("http://"))
-        .unwrap();
-    use_browser(entrance, &["demo", demo.directory.to_str().unwrap()]);
+    let addresses = Vec::from_iter(
+        output
+            .split_whitespace()
+            .filter(|word| word.starts_with("http://")),
+    );
+    let [link, entrance] = addresses[..] else {
+        panic!("not two addresses")
+    };
+    let program = binary("e2l");
+    use_browser(
+        entrance,
+        &[
+            "demo",
+            demo.directory.to_str().unwrap(),
+            program.to_str().unwrap(),
+            link,
+        ],
+    );
     for (file, code, words) in [
         ("unchanged.html", 0, "valid: every charge"),
         ("bill-provider-sample-1.html", 3, "DISPUTED by user"),
@@ -171,9 +184,17 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
         );
     }
     if std::env::var_os("E2L_BLESS").is_some() {
-        // README shows it.
-        let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/console.png");
-        std::fs::copy(screenshots().join("demo-overview.png"), kept).unwrap();
+        // The documents show them.
+        for (shot, kept) in [
+            ("demo-overview.png", "console.png"),
+            ("demo-portal.png", "portal.png"),
+        ] {
+            std::fs::copy(
+                screenshots().join(shot),
+                e2l_tests::repository().join("docs").join(kept),
+            )
+            .unwrap();
+        }
     }
 
     let events = |demo: &Demo| {

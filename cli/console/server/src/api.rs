@@ -163,9 +163,8 @@ struct OfBill {
     statement: String,
 }
 
-/// The content security policy of a bill: inline styles and no scripts. The page shows the bill in a frame to
-/// print it.
-const BILL_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'";
+/// The content security policy of a bill: inline styles and no scripts.
+const BILL_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 /// A statement as one HTML file that is both invoice and proof.
 #[utoipa::path(get, path = "/api/v1/bill", params(OfBill), responses((status = 200, body = String, content_type = "text/html"),

@@ -1,56 +1,30 @@
 //! The page's static files, which are embedded in the program.
 
+use crate::assets::{Assets, VERIFIER};
 use crate::response::failed;
 use crate::state::Console;
 use axum::Router;
-use axum::extract::{Path, State};
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use e2l_ledger::Domain;
 use std::sync::LazyLock;
 
-const VERIFIER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"));
-
-/// Defines `FILES`: the name, content type and content of each file.
 macro_rules! files {
-    ($($name:literal: $kind:literal,)*) => {
-        const FILES: &[(&str, &str, &[u8])] = &[
-            $(($name, $kind, include_bytes!(concat!("../../page/", $name))),)*
-            ("verifier.wasm", "application/wasm", VERIFIER),
-        ];
-    };
+    ($($name:literal)*) => { &[$(($name, include_bytes!(concat!("../../page/", $name))),)*] };
 }
 
-files! {
-    "style.css": "text/css",
-    "app.js": "text/javascript",
-    "bills.js": "text/javascript",
-    "container.js": "text/javascript",
-    "chart.js": "text/javascript",
-    "cost.js": "text/javascript",
-    "customers.js": "text/javascript",
-    "draw.js": "text/javascript",
-    "key.js": "text/javascript",
-    "ledger.js": "text/javascript",
-    "overview.js": "text/javascript",
-    "panel.js": "text/javascript",
-    "peers.js": "text/javascript",
-    "storage.js": "text/javascript",
-    "period.js": "text/javascript",
-    "find.js": "text/javascript",
-    "timeline.js": "text/javascript",
-    "reader.js": "text/javascript",
-    "reader-worker.js": "text/javascript",
-    "services.js": "text/javascript",
-    "time.js": "text/javascript",
-    "usage.js": "text/javascript",
-}
+const ASSETS: Assets = Assets(files! {
+    "style.css" "abi.js" "actions.js" "app.js" "bills.js" "chart.js" "command.js" "container.js" "cost.js" "customers.js"
+    "draw.js" "find.js" "key.js" "ledger.js" "overview.js" "panel.js" "peers.js" "period.js" "reader.js"
+    "reader-worker.js" "services.js" "storage.js" "time.js" "timeline.js" "usage.js"
+});
 
-const PAGE: &str = include_str!("../../page/index.html");
+static PAGE: LazyLock<String> =
+    LazyLock::new(|| include_str!("../../page/index.html").replace("files/", &ASSETS.directory()));
 /// The first path segments of the page's views.
 const VIEWS: [&str; 7] = [
     "cost",
@@ -61,17 +35,6 @@ const VIEWS: [&str; 7] = [
     "ledger",
     "find",
 ];
-
-/// The URL prefix of the static files. It contains a digest of their content, so a browser can safely cache
-/// the files and the code that it compiles from them.
-static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
-    let mut digest = Domain::Value.hasher();
-    for (_, _, content) in FILES {
-        digest.bytes(content);
-    }
-    format!("/files/{}/", digest.finish().short())
-});
-const KEPT: &str = "private, max-age=2592000, immutable";
 
 /// Returns `verify.html`, a single page with the verifier embedded, which checks bills offline.
 pub fn verify_page() -> String {
@@ -97,7 +60,7 @@ pub fn trust_routes() -> Router<Console> {
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/", get(async || page()))
-        .route(&format!("{}{{name}}", *DIRECTORY), get(file))
+        .merge(ASSETS.routes())
         // The icon is embedded in the page, but browsers may request this path before they have parsed the
         // page.
         .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
@@ -105,12 +68,8 @@ pub fn routes() -> Router<Console> {
 }
 
 /// Returns `index.html`, which is the same for all views.
-pub fn page() -> Response {
-    (
-        [(CONTENT_TYPE, "text/html; charset=utf-8")],
-        PAGE.replace("/files/", &DIRECTORY),
-    )
-        .into_response()
+fn page() -> Response {
+    ([(CONTENT_TYPE, "text/html; charset=utf-8")], PAGE.as_str()).into_response()
 }
 
 /// Serves the page under a view's path. The page's script then chooses the view.
@@ -119,15 +78,6 @@ async fn view(uri: Uri) -> Response {
     match VIEWS.contains(&first) {
         true => page(),
         false => (StatusCode::NOT_FOUND, "there is no such page").into_response(),
-    }
-}
-
-async fn file(Path(name): Path<String>) -> Response {
-    match FILES.iter().find(|(known, ..)| *known == name) {
-        Some((_, kind, content)) => {
-            ([(CONTENT_TYPE, *kind), (CACHE_CONTROL, KEPT)], *content).into_response()
-        }
-        None => (StatusCode::NOT_FOUND, "there is no such file").into_response(),
     }
 }
 

@@ -13,10 +13,11 @@
 //!
 //! ```no_run
 //! use e2l_console::{Backend, Console, listen, serve};
+//! use e2l_daemon::Protection;
 //!
 //! async fn run(backend: impl Backend) -> std::io::Result<()> {
 //!     let listener = listen(None).await?;
-//!     let console = Console::new(backend, &listener, true, None)?;
+//!     let console = Console::new(backend, &listener, Protection::NONE, true, None)?;
 //!     println!("Open {}", console.entrance());
 //!     serve(listener, console, std::future::pending()).await;
 //!     Ok(())
@@ -27,15 +28,19 @@
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
 mod api;
+mod assets;
 mod backend;
 mod files;
 mod guard;
+mod headers;
 mod proofs;
 mod response;
 mod server;
 mod state;
 
+pub use assets::Assets;
 pub use backend::{Backend, Failure, FailureKind, Reply, UsageQuery, Viewer};
 pub use files::verify_page;
+pub use headers::{bearer, hardened};
 pub use server::{listen, serve};
 pub use state::Console;

@@ -4,7 +4,7 @@ use crate::state::Console;
 use crate::{api, files, guard, proofs};
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use e2l_daemon::serve_http;
+use e2l_daemon::serve_browsers;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use tokio::net::TcpListener;
@@ -29,17 +29,15 @@ pub async fn listen(address: Option<SocketAddr>) -> io::Result<TcpListener> {
 pub async fn serve(listener: TcpListener, console: Console, stop: impl Future<Output = ()>) {
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.has_page() {
-        let data = routes.merge(files::trust_routes());
-        routes = files::routes()
-            .nest(&console.keyed_path(), data.clone())
-            .merge(data);
+        routes = files::routes().merge(routes).merge(files::trust_routes());
     }
+    let protection = console.protection().clone();
     let routes = routes
         .layer(from_fn_with_state(console.clone(), guard::admit))
         .with_state(console);
     // No graceful shutdown: the live stream of an open page never ends.
     tokio::select! {
-        _ = serve_http(listener, routes) => {}
+        _ = serve_browsers(listener, routes, protection) => {}
         () = stop => {}
     }
 }

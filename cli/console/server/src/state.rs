@@ -1,6 +1,7 @@
 //! The state that all request handlers share.
 
 use crate::backend::Backend;
+use e2l_daemon::Protection;
 use rand::RngExt;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -13,8 +14,8 @@ pub struct Console(Arc<Shared>);
 struct Shared {
     backend: Box<dyn Backend>,
     address: SocketAddr,
-    /// The access key: a secret that every request for data must carry. The page sends it in the path, and
-    /// scripts in the `Authorization` header.
+    protection: Protection,
+    /// The access key: a secret that every request for data must carry in its `Authorization` header.
     key: String,
     has_page: bool,
     /// Only events recorded by this actor or collector count. `None` means all events.
@@ -30,6 +31,7 @@ impl Console {
     pub fn new(
         backend: impl Backend,
         listener: &TcpListener,
+        protection: Protection,
         has_page: bool,
         recorded_by: Option<String>,
     ) -> std::io::Result<Self> {
@@ -38,6 +40,7 @@ impl Console {
         Ok(Self(Arc::new(Shared {
             backend: Box::new(backend),
             address,
+            protection,
             key: hex::encode(key),
             has_page,
             recorded_by,
@@ -46,6 +49,10 @@ impl Console {
 
     pub(crate) fn socket_address(&self) -> SocketAddr {
         self.0.address
+    }
+
+    pub(crate) fn protection(&self) -> &Protection {
+        &self.0.protection
     }
 
     pub(crate) fn has_page(&self) -> bool {
@@ -58,27 +65,22 @@ impl Console {
 
     /// Returns the base URL, such as `http://127.0.0.1:7700`.
     pub fn address(&self) -> String {
+        let scheme = self.0.protection.scheme();
         match self.0.address.ip().is_unspecified() {
-            true => format!("http://127.0.0.1:{}", self.0.address.port()),
-            false => format!("http://{}", self.0.address),
+            true => format!("{scheme}://127.0.0.1:{}", self.0.address.port()),
+            false => format!("{scheme}://{}", self.0.address),
         }
     }
 
-    /// Returns the URL that gives a browser the access key. The URLs of the page's views do not contain the
-    /// key.
+    /// Returns the URL that gives a browser the access key, as a fragment. The URLs of the page's views do not
+    /// contain the key.
     pub fn entrance(&self) -> String {
-        format!("{}/enter/{}", self.address(), self.0.key)
+        format!("{}/#key={}", self.address(), self.0.key)
     }
 
     /// Returns the access key, which scripts send as a bearer token.
     pub fn key(&self) -> &str {
         &self.0.key
-    }
-
-    /// Returns the path prefix under which the page requests data. The prefix contains the access key,
-    /// because event streams and downloads cannot send a header.
-    pub(crate) fn keyed_path(&self) -> String {
-        format!("/key/{}", self.0.key)
     }
 
     pub(crate) fn backend(&self) -> &dyn Backend {

@@ -10,8 +10,9 @@
 //! ```
 //!
 //! The page calls `go-on` repeatedly, until the call returns the verified answer as JSON. [`bill`] serves
-//! `verify.html`, and needs no requests.
+//! `verify.html`, and [`account`] the portal. Neither needs requests.
 
+mod account;
 mod bill;
 mod cache;
 mod page_source;
@@ -51,6 +52,10 @@ impl Guest for Verifier {
 
     fn check_bill(bill: String, genesis: String) -> String {
         bill::check(&bill, &genesis).to_string()
+    }
+
+    fn check_account(question: String, proofs: String, genesis: String) -> String {
+        account::check(&question, &proofs, &genesis).to_string()
     }
 }
 

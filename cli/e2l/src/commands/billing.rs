@@ -7,10 +7,10 @@ use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
 use crate::output::{parse_moment_in, quoted};
 use crate::session::Session;
-use crate::session::request::request;
+use crate::session::request::{request, request_once};
 use crate::unix_now_nano;
 use crate::values::month::Month;
-use e2l_billing::contract::{Calendar, Exchange, Message, TariffAction, logs};
+use e2l_billing::contract::{Exchange, Message, TariffAction, logs};
 use e2l_billing::{BillingError, CHAINCODE, Fetcher, Record, TariffName, Terms, Until, statement_of};
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
@@ -110,15 +110,6 @@ pub fn caller(session: &Session) -> String {
     session.actor().to_owned()
 }
 
-/// Returns the calendar (time zone) of a tariff's newest agreed version, or UTC if no version is agreed.
-pub fn calendar(record: &Record) -> Calendar {
-    let newest = record
-        .agreed(u32::MAX)
-        .ok()
-        .and_then(|mut versions| versions.pop());
-    newest.map(|terms| terms.calendar).unwrap_or_default()
-}
-
 /// Options that set the end of the next statement's period.
 #[derive(Debug, Clone, clap::Args)]
 pub struct EndArgs {
@@ -137,6 +128,14 @@ fn checked_moment(text: &str) -> Result<String, String> {
 }
 
 impl EndArgs {
+    /// Returns the options that name a month.
+    pub fn of_month(month: Month) -> Self {
+        Self {
+            month: Some(month),
+            until: None,
+        }
+    }
+
     /// Returns these options, or the last month if none is given.
     pub fn or_last_month(&self) -> Self {
         Self {
@@ -355,19 +354,40 @@ pub async fn send_message(
     deed: TariffAction,
 ) -> CliResult<VerifiedTransaction> {
     has_contract(session).await?;
-    let message = Message {
+    let message = message_about(name, deed);
+    require_valid(request(session, call_of(&message)?).await?, &message)
+}
+
+/// Like [`send_message`], but a repetition with the same nonce and height is the same transaction.
+///
+/// # Errors
+/// As for [`send_message`].
+pub async fn send_message_once(
+    session: &Session,
+    name: &TariffName,
+    deed: TariffAction,
+    origin: ([u8; 16], u64),
+) -> CliResult<()> {
+    let message = message_about(name, deed);
+    require_valid(request_once(session, call_of(&message)?, origin).await?, &message).map(drop)
+}
+
+fn message_about(name: &TariffName, deed: TariffAction) -> Message {
+    Message {
         issuer: name.issuer.clone(),
         tariff: name.name.clone(),
         deed,
-    };
-    let proven = request(session, call_of(&message)?).await?;
+    }
+}
+
+fn require_valid(proven: VerifiedTransaction, message: &Message) -> CliResult<VerifiedTransaction> {
     let code = proven.result.code;
     if code == ValidationCode::Valid {
         return Ok(proven);
     }
     let why = String::from_utf8_lossy(&proven.result.output);
     let next = match code {
-        ValidationCode::ContractRejected => remedy(&why, &message),
+        ValidationCode::ContractRejected => remedy(&why, message),
         _ => code.remedy().to_owned(),
     };
     Err(CliError::refused(

@@ -11,16 +11,36 @@ use crate::say;
 use crate::session::Session;
 use crate::values::collector_name::collector_name;
 use e2l_console::{Console, listen, serve};
-use e2l_daemon::CaughtSignal;
-use std::net::SocketAddr;
+use e2l_daemon::{CaughtSignal, Protection, TlsFiles};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use tokio::signal::unix::SignalKind;
 
 /// The options of `e2l console`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ConsoleArgs {
-    /// Where it listens. It speaks plain HTTP: put TLS before any address but loopback [default: 127.0.0.1:7700, or a free port]
+    /// Where it listens. Beyond loopback it needs --tls-certificate or --behind-proxy [default: 127.0.0.1:7700, or a free port]
     #[arg(long, value_name = "ADDRESS:PORT", env = "E2L_CONSOLE_LISTEN")]
     listen: Option<SocketAddr>,
+    /// Speak HTTPS with this certificate and its chain, in PEM
+    #[arg(
+        long,
+        value_name = "FILE",
+        env = "E2L_CONSOLE_TLS_CERTIFICATE",
+        requires = "tls_key"
+    )]
+    tls_certificate: Option<PathBuf>,
+    /// The certificate's private key, in PEM
+    #[arg(
+        long,
+        value_name = "FILE",
+        env = "E2L_CONSOLE_TLS_KEY",
+        requires = "tls_certificate"
+    )]
+    tls_key: Option<PathBuf>,
+    /// Browsers reach it only through a proxy with HTTPS, or through a port that is forwarded to loopback
+    #[arg(long, env = "E2L_CONSOLE_BEHIND_PROXY")]
+    behind_proxy: bool,
     /// Serve the interface for scripts, without the page
     #[arg(long)]
     api_only: bool,
@@ -32,8 +52,16 @@ pub struct ConsoleArgs {
 /// Serves until SIGINT or SIGTERM.
 ///
 /// # Errors
-/// The port is taken.
+/// The port is taken, or nothing would protect the access key there.
 pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
+    let files = TlsFiles {
+        certificate: args.tls_certificate.clone(),
+        key: args.tls_key.clone(),
+    };
+    let address = args.listen.unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
+    let protection = Protection::of(address, &files, args.behind_proxy).map_err(|error| {
+        CliError::usage(error, "give --tls-certificate and --tls-key in PEM, or add --behind-proxy if a proxy speaks HTTPS for it")
+    })?;
     session.wait_for_peers().await;
     // Report unreachable peers and failed proofs here, rather than later in the browser.
     session.current_config().await?;
@@ -50,6 +78,7 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     let console = Console::new(
         SessionBackend(session.clone()),
         &listener,
+        protection,
         !args.api_only,
         args.recorded_by.clone(),
     )

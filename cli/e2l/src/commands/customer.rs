@@ -4,10 +4,14 @@ mod apply;
 mod arguments;
 mod erase;
 mod import;
+mod link;
 mod sheet;
 mod show;
 
-use crate::commands::billing::{accounts, calendar};
+pub use erase::erase;
+pub use import::import;
+
+use crate::commands::billing::accounts;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
@@ -15,7 +19,7 @@ use crate::values::day::parse_day;
 use apply::{apply, editor};
 use arguments::{AmountArgs, TermsArgs};
 use e2l_billing::contract::{Extra, TariffAction};
-use e2l_customers::Editor;
+use e2l_customers::{Edit, Editor, Link, Request};
 use e2l_ledger::Role;
 use std::path::PathBuf;
 
@@ -29,6 +33,9 @@ pub enum CustomerCommand {
         /// The plan, which `e2l tariff publish` has made
         #[arg(long, value_name = "NAME")]
         plan: String,
+        /// Print a link to its page on the portal
+        #[arg(long)]
+        link: bool,
         /// Its terms and details.
         #[command(flatten)]
         terms: TermsArgs,
@@ -74,6 +81,17 @@ pub enum CustomerCommand {
     Charge(AmountArgs),
     /// Note a credit for the next bill
     Credit(AmountArgs),
+    /// Print a new link to a customer's page on the portal
+    Link {
+        /// The account's handle
+        handle: String,
+        /// For how long it works
+        #[arg(long, value_name = "DAYS", default_value_t = Link::DAYS, value_parser = clap::value_parser!(u16).range(1..=Link::MAX_DAYS.into()))]
+        days: u16,
+        /// Revoke all its links instead, including those in mails
+        #[arg(long, conflicts_with = "days")]
+        revoke: bool,
+    },
     /// End an account, or move its end
     End {
         /// The account's handle
@@ -104,7 +122,31 @@ impl CustomerCommand {
 /// There is no such customer, a rule forbids the change, a file cannot be used, or no peer answers.
 pub async fn run(session: &Session, command: &CustomerCommand) -> CliResult<()> {
     match command {
-        CustomerCommand::Add { handle, plan, terms } => add(session, handle, plan, terms).await,
+        CustomerCommand::Add {
+            handle,
+            plan,
+            terms,
+            link: false,
+        } => apply::print(
+            session,
+            &add(session, handle, &terms.request(Some(plan), &[])?, false).await?,
+        ),
+        CustomerCommand::Add {
+            handle,
+            plan,
+            terms,
+            link: true,
+        } => {
+            link::portal_url(session)?;
+            for edit in add(session, handle, &terms.request(Some(plan), &[])?, false).await? {
+                session.note(&format!("{handle} from {}: {}", edit.from, edit.what));
+            }
+            link::create(session, handle, Link::DAYS).await
+        }
+        CustomerCommand::Link {
+            handle, revoke: true, ..
+        } => link::revoke(session, handle).await,
+        CustomerCommand::Link { handle, days, .. } => link::create(session, handle, *days).await,
         CustomerCommand::Import { file, dry_run } => import::run(session, file, *dry_run).await,
         CustomerCommand::List => show::list(session).await,
         CustomerCommand::Show { handle } => show::one(session, handle).await,
@@ -114,10 +156,13 @@ pub async fn run(session: &Session, command: &CustomerCommand) -> CliResult<()> 
             remove,
             terms,
             ..
-        } => change(session, handles, terms.request(plan.as_deref(), remove)?).await,
+        } => apply::print(
+            session,
+            &change(session, handles, &terms.request(plan.as_deref(), remove)?).await?,
+        ),
         CustomerCommand::Charge(args) => charge(session, args, "").await,
         CustomerCommand::Credit(args) => charge(session, args, "-").await,
-        CustomerCommand::End { handle, day } => end(session, handle, day).await,
+        CustomerCommand::End { handle, day } => end(session, handle, day).await.map(drop),
         CustomerCommand::Erase { handle } => erase::run(session, handle).await,
     }
 }
@@ -139,21 +184,37 @@ fn refused(handle: &str, why: &str) -> CliError {
     CliError::refused(quoted(format!("{handle}: {why}")), next)
 }
 
-async fn add(session: &Session, handle: &str, plan: &str, terms: &TermsArgs) -> CliResult<()> {
+/// Opens an account. With `is_repeated`, one that has exactly this already is no error.
+///
+/// # Errors
+/// The handle is taken, a rule forbids the request, or no peer answers.
+pub async fn add(
+    session: &Session,
+    handle: &str,
+    request: &Request,
+    is_repeated: bool,
+) -> CliResult<Vec<Edit>> {
     let mut editor = editor(session).await?;
     if editor.batch.accounts.records.contains_key(handle) {
-        return Err(CliError::refused(
-            format!("there is a customer {handle} already"),
-            "choose another handle, or run `e2l customer change`",
-        ));
+        return match is_repeated && editor.edit(handle, request).is_ok() && editor.edits.is_empty() {
+            true => Ok(Vec::new()),
+            false => Err(CliError::refused(
+                format!("there is a customer {handle} already"),
+                "choose another handle, or run `e2l customer change`",
+            )),
+        };
     }
-    let edited = editor.edit(handle, &terms.request(Some(plan), &[])?);
-    edited.map_err(|why| refused(handle, &why))?;
+    editor
+        .edit(handle, request)
+        .map_err(|why| refused(handle, &why))?;
     finish(session, editor).await
 }
 
 /// Changes some accounts, or all if `handles` is empty.
-async fn change(session: &Session, handles: &[String], request: e2l_customers::Request) -> CliResult<()> {
+///
+/// # Errors
+/// There is no such customer, a rule forbids the request, or no peer answers.
+pub async fn change(session: &Session, handles: &[String], request: &Request) -> CliResult<Vec<Edit>> {
     let mut editor = editor(session).await?;
     for handle in handles {
         accounts::find(&editor.batch.accounts, handle)?;
@@ -161,7 +222,7 @@ async fn change(session: &Session, handles: &[String], request: e2l_customers::R
     match handles {
         [] => {
             let keeping = editor
-                .edit_all(&request)
+                .edit_all(request)
                 .map_err(|(handle, why)| refused(&handle, &why))?;
             if !keeping.is_empty() {
                 session.warn(&format!(
@@ -172,18 +233,18 @@ async fn change(session: &Session, handles: &[String], request: e2l_customers::R
         }
         some => some
             .iter()
-            .try_for_each(|handle| editor.edit(handle, &request).map_err(|why| refused(handle, &why)))?,
+            .try_for_each(|handle| editor.edit(handle, request).map_err(|why| refused(handle, &why)))?,
     }
     finish(session, editor).await
 }
 
 /// Checks and applies the edits of `add` or `change`.
-async fn finish(session: &Session, mut editor: Editor) -> CliResult<()> {
+async fn finish(session: &Session, mut editor: Editor) -> CliResult<Vec<Edit>> {
     if let Some((handle, why)) = apply::check(session, &editor.batch).await?.first() {
         return Err(refused(handle, why));
     }
     apply(session, &mut editor).await?;
-    apply::print(session, &editor.edits)
+    Ok(editor.edits)
 }
 
 async fn say(session: &Session, mut editor: Editor, handle: &str, deed: TariffAction) -> CliResult<()> {
@@ -216,9 +277,13 @@ async fn charge(session: &Session, args: &AmountArgs, sign: &str) -> CliResult<(
     Ok(())
 }
 
-async fn end(session: &Session, handle: &str, day: &str) -> CliResult<()> {
+/// Ends an account on a day, or `never`.
+///
+/// # Errors
+/// There is no such customer, that day is billed, or no peer answers.
+pub async fn end(session: &Session, handle: &str, day: &str) -> CliResult<Edit> {
     let editor = editor(session).await?;
-    let calendar = calendar(accounts::find(&editor.batch.accounts, handle)?);
+    let calendar = accounts::find(&editor.batch.accounts, handle)?.calendar();
     let (until_nano, note) = match day {
         "never" => (Some(i64::MAX), format!("{handle} does not end")),
         day => {
@@ -232,5 +297,10 @@ async fn end(session: &Session, handle: &str, day: &str) -> CliResult<()> {
     let until_nano = until_nano.ok_or_else(|| refused(handle, "there is no such day"))?;
     say(session, editor, handle, TariffAction::End { until_nano }).await?;
     session.note(&note);
-    Ok(())
+    Ok(Edit {
+        customer: handle.to_owned(),
+        from: day.to_owned(),
+        is_new: false,
+        what: note,
+    })
 }

@@ -20,6 +20,7 @@ pub mod export;
 pub mod history;
 pub mod network;
 pub mod peer;
+pub mod portal;
 pub mod proposal;
 pub mod shell;
 pub mod statement;

@@ -1,7 +1,7 @@
 //! `e2l peer`: audits, backs up, moves and replaces peers; adds and removes actors.
 
 mod audit;
-mod backup;
+pub mod backup;
 mod relocate;
 mod replace;
 

@@ -7,24 +7,27 @@ mod bill_file;
 mod file;
 mod issue;
 mod list;
-mod month_end;
+pub mod month_end;
 mod personal;
 mod readiness;
 mod reconcile;
+mod reply;
 mod show;
 mod verdict;
 mod verify;
 
+pub use file::{bill_file, proven_answer};
 pub use reconcile::{ReconcileArgs, run as reconcile};
+pub use reply::reply;
 pub use verify::{print_refusal, too_new, verify_statement};
 
-use crate::commands::billing::{ScopeArgs, live_reader, send_message};
+use crate::commands::billing::{ScopeArgs, live_reader};
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
 use crate::session::Session;
-use e2l_billing::contract::TariffAction;
-use e2l_billing::{BillingError, Pricing, Statement, TariffName, sort_by_container};
+use e2l_billing::{Pricing, Statement, TariffName, sort_by_container};
 use e2l_ledger::Role;
+use e2l_portal::Reply;
 use file::{FileReader, OutFile};
 use issue::{DraftArgs, Purpose, draft};
 use list::list;
@@ -103,8 +106,10 @@ pub struct LineArgs {
 /// The name of a statement: `ISSUER/TARIFF/NUMBER`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatementName {
-    tariff: TariffName,
-    number: u32,
+    /// The tariff or account.
+    pub tariff: TariffName,
+    /// The number, from 1.
+    pub number: u32,
 }
 
 impl FromStr for StatementName {
@@ -141,74 +146,31 @@ impl StatementCommand {
 /// # Errors
 /// There is no such tariff or statement, the billing contract rejects the message, or no peer answers.
 pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()> {
-    let (name, deed) = match command {
-        StatementCommand::Draft(args) => return draft(session, args, Purpose::Draft).await,
-        StatementCommand::Issue(args) => return draft(session, args, Purpose::Issue).await,
-        StatementCommand::Show(args) => return show_one(session, args).await,
-        StatementCommand::List(scope) => return list(session, *scope).await,
-        StatementCommand::Cancel { statement } => (
-            statement,
-            TariffAction::Cancel {
-                statement: statement.number,
-            },
-        ),
-        StatementCommand::Accept { statement } => return accept(session, statement).await,
-        StatementCommand::Dispute { line, reason } => {
-            check_line(session, &line.statement, line.line).await?;
-            let deed = TariffAction::Dispute {
-                statement: line.statement.number,
-                line: line.line,
-                reason: personal::concealed(session, &line.statement.tariff, reason).await?,
-            };
-            (&line.statement, deed)
+    let (name, said) = match command.clone() {
+        StatementCommand::Draft(args) => return draft(session, &args, Purpose::Draft).await,
+        StatementCommand::Issue(args) => return draft(session, &args, Purpose::Issue).await,
+        StatementCommand::Show(args) => return show_one(session, &args).await,
+        StatementCommand::List(scope) => return list(session, scope).await,
+        StatementCommand::Accept { statement: name } => {
+            let accepted = reply::accept(session, &name, |verdict| {
+                verdict::allow(verdict, session.allowed())
+            })
+            .await?;
+            return note_state(session, &name, &format!(": {}", amounts(&accepted))).await;
         }
-        StatementCommand::Answer { line, text } => {
-            let deed = TariffAction::Answer {
-                statement: line.statement.number,
-                line: line.line,
-                text: personal::concealed(session, &line.statement.tariff, text).await?,
-            };
-            (&line.statement, deed)
-        }
-        StatementCommand::Withdraw(line) => {
-            let deed = TariffAction::Withdraw {
-                statement: line.statement.number,
-                line: line.line,
-            };
-            (&line.statement, deed)
-        }
+        StatementCommand::Cancel { statement } => (statement, Reply::Cancel),
+        StatementCommand::Dispute {
+            line: LineArgs { statement, line },
+            reason,
+        } => (statement, Reply::Dispute { line, reason }),
+        StatementCommand::Answer {
+            line: LineArgs { statement, line },
+            text,
+        } => (statement, Reply::Answer { line, text }),
+        StatementCommand::Withdraw(LineArgs { statement, line }) => (statement, Reply::Withdraw { line }),
     };
-    send_message(session, &name.tariff, deed).await?;
-    note_state(session, name, "").await
-}
-
-/// Accepts a statement if its verdict is valid, and withdraws its answered disputes.
-async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
-    // The checks read most pages twice, and this reader fetches each only once.
-    let mut acceptance = FileReader::new(session)?
-        .reader()
-        .acceptance(&name.tariff, name.number)
-        .await?;
-    verdict::allow(&mut acceptance.verdict, session.allowed());
-    verdict::require_valid(&acceptance.verdict, &format!("not accepted: {name}"))?;
-    acceptance
-        .verdict
-        .reasons
-        .iter()
-        .for_each(|reason| session.warn(&sanitise(&reason.text)));
-    for earlier in acceptance.made_final {
-        session.note(&format!(
-            "{}/{earlier} is not accepted yet, and cannot be cancelled once {name} is",
-            name.tariff
-        ));
-    }
-    for message in acceptance.messages {
-        send_message(session, &name.tariff, message.clone()).await?;
-        if let TariffAction::Withdraw { line, .. } = message {
-            session.note(&format!("the dispute of line {line} is withdrawn"));
-        }
-    }
-    note_state(session, name, &format!(": {}", amounts(&acceptance.statement))).await
+    reply(session, &name, said).await?;
+    note_state(session, &name, "").await
 }
 
 /// Prints a statement's current state, followed by `details`.
@@ -218,35 +180,6 @@ async fn note_state(session: &Session, name: &StatementName, details: &str) -> C
         session.note(&format!("{name} is {state}{details}"));
     }
     Ok(())
-}
-
-/// Refuses a dispute of a line that does not exist.
-///
-/// The issuer may have signed a false number of lines, so a line of the recomputed statement counts too. Any
-/// line number is accepted if the statement has no lines, or if this release cannot compute the statement.
-async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliResult<()> {
-    let live = live_reader(session)?;
-    let fetcher = live.of(&name.tariff);
-    let record = fetcher.record().await?;
-    let signed = record.issued(name.number).map_or(0, |(issued, _)| issued.lines);
-    if signed == 0 || (1..=signed).contains(&line) {
-        return Ok(());
-    }
-    let evidence = match fetcher.issued(&record, name.number).await {
-        Err(BillingError::Source(error)) => return Err(error.into()),
-        other => other.ok(),
-    };
-    let Some(recomputed) = evidence.and_then(|evidence| Pricing::of(&evidence).statement().issued()) else {
-        return Ok(());
-    };
-    let lines = signed.max(recomputed.lines);
-    if (1..=lines).contains(&line) {
-        return Ok(());
-    }
-    Err(CliError::usage(
-        format!("{name} has {lines} lines, and no line {line}"),
-        "name one of them",
-    ))
 }
 
 /// Formats a statement's total, with its taxes and the amounts that the issuer has added.
@@ -268,17 +201,6 @@ fn amounts(statement: &Statement) -> String {
             sanitise(&parts.join(" and "))
         ),
     }
-}
-
-/// Renders an issued statement as a bill: one HTML file with its proofs.
-///
-/// # Errors
-/// There is no such statement, it does not follow from the ledger, or its proofs are too large for a file.
-pub async fn bill_html(session: &Session, name: &StatementName) -> CliResult<String> {
-    let source = FileReader::new(session)?;
-    let checked = source.reader().check(&name.tariff, name.number).await?;
-    verdict::refuse_false(&checked.verdict, &name.to_string())?;
-    Ok(checked.to_html(&source.file(&checked).await?))
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {

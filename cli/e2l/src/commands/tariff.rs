@@ -9,7 +9,7 @@ mod warnings;
 pub(super) use warnings::{check_statement, some_of};
 
 use crate::commands::billing::{
-    ScopeArgs, TariffArgs, calendar, caller, exchange_of, live_reader, send_message, sole, tariff_names,
+    ScopeArgs, TariffArgs, caller, exchange_of, live_reader, send_message, sole, tariff_names,
 };
 use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
@@ -291,7 +291,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
 
 async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
     let record = live_reader(session)?.of(name).record().await?;
-    let until_nano = calendar(&record).day(day).ok_or_else(|| {
+    let until_nano = record.calendar().day(day).ok_or_else(|| {
         CliError::usage(
             format!("`{}` is not a day", quoted(day)),
             "write it like 2027-01-01",
@@ -408,7 +408,7 @@ async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
             ));
         }
         if let Some(until) = exchange.until_nano {
-            let calendar = calendar(&live_reader(session)?.of(&name).record().await?);
+            let calendar = live_reader(session)?.of(&name).record().await?.calendar();
             notes.push(format!(
                 "{name} bills nothing from {:.10} on",
                 calendar.show(until)

@@ -90,6 +90,22 @@ pub fn print_list<T: Borrow<Table>>(
     Ok(out.flush()?)
 }
 
+/// Writes one value that a script will use: bare, or in another format than the table as the field `name`.
+///
+/// # Errors
+/// Standard output cannot be written.
+pub fn print_value(format: Format, name: &str, value: &str) -> CliResult<()> {
+    if format == Format::Table {
+        return Ok(writeln!(std::io::stdout(), "{value}")?);
+    }
+    Listing {
+        columns: &[name],
+        items: &[serde_json::json!({ name: value })],
+        table: Table::new([]),
+    }
+    .print_one(format)
+}
+
 fn write_json_list(out: &mut impl Write, items: impl IntoIterator<Item: Serialize>) -> CliResult<()> {
     let mut is_empty = true;
     for item in items {

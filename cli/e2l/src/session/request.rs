@@ -35,24 +35,50 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
 /// # Errors
 /// As [`request`].
 pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> CliResult<VerifiedTransaction> {
-    let config = session.current_config().await?;
     let height = session.status().await?.applied_height;
     let expires_at = request_expiry(height).saturating_add(blocks);
-    let nonce: [u8; 16] = rand::random();
-    let request = SignedRequest::sign(
+    submit(session, signed(session, call, rand::random(), expires_at).await?).await
+}
+
+/// Like [`request`], but a repetition with the same nonce and height is the same transaction, and gets its receipt.
+///
+/// # Errors
+/// As [`request`].
+pub async fn request_once(
+    session: &Session,
+    call: Call,
+    (nonce, height): ([u8; 16], u64),
+) -> CliResult<VerifiedTransaction> {
+    let request = signed(session, call, nonce, request_expiry(height)).await?;
+    match session
+        .verifier()?
+        .receipt(&request.header.transaction_id())
+        .await
+    {
+        Err(VerifyError::Client(ClientError::NotFound { .. })) => submit(session, request).await,
+        known => Ok(known?.1),
+    }
+}
+
+async fn signed(session: &Session, call: Call, nonce: [u8; 16], expires_at: u64) -> CliResult<SignedRequest> {
+    let epoch = session.current_config().await?.epoch;
+    Ok(SignedRequest::sign(
         session.network(),
-        config.epoch,
+        epoch,
         nonce,
         expires_at,
         call,
         session.signer(),
-    );
+    ))
+}
+
+async fn submit(session: &Session, request: SignedRequest) -> CliResult<VerifiedTransaction> {
     let tx_id = request.header.transaction_id();
     let envelope = Envelope::Request(request).encode();
     session.note(&format!("transaction {tx_id}: sent, waiting until it is final"));
     match session.client().submit(envelope.into()).await {
         Ok(_) => proven(session, &tx_id).await,
-        // The nonce is random and new, so a duplicate can only be this client's own retry after a timeout.
+        // Only this client has the nonce, so a duplicate can only be its own retry.
         Err(ClientError::Refused {
             reason: Reason::Duplicate,
             ..

@@ -4,8 +4,11 @@
 //! every week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the
 //! 17th the worker is in a crash loop.
 
+mod hosting;
+
 use crate::events::gap;
 use crate::events::own_event;
+use crate::source::spec::Sample;
 use e2l_ledger::attributes::ALIVE;
 use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE};
 use e2l_ledger::event::report::{EngineReport, Inventory, RunningContainer};
@@ -28,6 +31,7 @@ const CRASHES: i64 = 36;
 /// A service and the limits of each of its containers.
 #[derive(Clone, Copy)]
 struct Service {
+    project: &'static str,
     name: &'static str,
     milli_cpus: i64,
     mebibytes: i64,
@@ -35,6 +39,7 @@ struct Service {
 
 const fn service(name: &'static str, milli_cpus: i64, mebibytes: i64) -> Service {
     Service {
+        project: PROJECT,
         name,
         milli_cpus,
         mebibytes,
@@ -59,7 +64,7 @@ struct Replica {
 
 impl Replica {
     fn name(self) -> String {
-        format!("{PROJECT}-{}-{}", self.service.name, self.number)
+        format!("{}-{}-{}", self.service.project, self.service.name, self.number)
     }
 
     fn id(self) -> String {
@@ -73,9 +78,12 @@ impl Replica {
             ("name", self.name()),
             (
                 "image",
-                format!("{PROJECT}/{}:1.{}", self.service.name, self.release),
+                format!(
+                    "{}/{}:1.{}",
+                    self.service.project, self.service.name, self.release
+                ),
             ),
-            (COMPOSE_PROJECT, PROJECT.to_owned()),
+            (COMPOSE_PROJECT, self.service.project.to_owned()),
             (COMPOSE_SERVICE, self.service.name.to_owned()),
         ];
         Event {
@@ -121,6 +129,7 @@ impl Replica {
 
 /// An endless generator of the shop's events, in order of time.
 pub struct Shop {
+    sample: Sample,
     collector: String,
     opened_nano: i64,
     /// Days that are scheduled so far.
@@ -135,8 +144,9 @@ pub struct Shop {
 
 impl Shop {
     /// Creates a shop that opens on `first_day` and is recorded by the collector with the id `collector`.
-    pub fn new(first_day: Day, collector: &str) -> Self {
+    pub fn new(sample: Sample, first_day: Day, collector: &str) -> Self {
         Self {
+            sample,
             collector: collector.to_owned(),
             opened_nano: time_of(first_day).from,
             days: 0,
@@ -149,7 +159,10 @@ impl Shop {
     /// Returns the next event, unless it is later than `moment_nano`.
     pub fn next_until(&mut self, moment_nano: i64) -> Option<Event> {
         while self.opened_nano + self.days * DAY <= moment_nano {
-            self.schedule_day(self.days);
+            match self.sample {
+                Sample::Shop => self.schedule_day(self.days),
+                Sample::Hosting => self.schedule_hosted_day(self.days),
+            }
             self.days += 1;
         }
         let event = self
@@ -257,11 +270,15 @@ impl Shop {
     }
 
     fn engine(&self, time_nano: i64) -> Event {
+        let (host, cpus) = match self.sample {
+            Sample::Shop => ("sample-host", 8),
+            Sample::Hosting => ("shared-host", 32),
+        };
         let engine = EngineReport {
             name: Some("Sample".to_owned()),
-            host: Some("sample-host".to_owned()),
-            cpus: Some(8),
-            memory: Some(32 << 30),
+            host: Some(host.to_owned()),
+            cpus: Some(cpus),
+            memory: Some((4 * cpus) << 30),
             ..EngineReport::default()
         };
         own_event(
@@ -329,8 +346,12 @@ mod tests {
     use super::*;
 
     /// The events of 62 days, if the clock is read at such steps.
-    fn events(step: i64) -> Vec<Event> {
-        let mut shop = Shop::new(Day::parse("2026-12-01").unwrap(), "provider/collector/sample");
+    fn events(sample: Sample, step: i64) -> Vec<Event> {
+        let mut shop = Shop::new(
+            sample,
+            Day::parse("2026-12-01").unwrap(),
+            "provider/collector/sample",
+        );
         let (opened, mut events) = (shop.opened_nano, Vec::new());
         for steps in 1..=62 * DAY / step {
             events.extend(std::iter::from_fn(|| shop.next_until(opened + steps * step)));
@@ -340,11 +361,13 @@ mod tests {
 
     #[test]
     fn the_order_of_events_does_not_depend_on_when_the_collector_runs() {
-        let at_once = events(62 * DAY);
-        assert!(at_once == events(HOUR));
-        assert!(at_once.is_sorted_by_key(|event| event.time_nano));
-        for event in at_once {
-            Event { sequence: 1, ..event }.check().unwrap();
+        for sample in [Sample::Shop, Sample::Hosting] {
+            let at_once = events(sample, 62 * DAY);
+            assert!(at_once == events(sample, HOUR));
+            assert!(at_once.is_sorted_by_key(|event| event.time_nano));
+            for event in at_once {
+                Event { sequence: 1, ..event }.check().unwrap();
+            }
         }
     }
 }

@@ -74,9 +74,10 @@ impl<'a> ContainerUsage<'a> {
         }
     }
 
-    /// Assumes that the open run, if there is one, has certainly lasted until `until`.
-    fn continue_until(&mut self, until: i64) {
-        if let Some(run) = self.life.runs.last_mut().filter(|run| run.end == End::Open) {
+    /// Assumes that an open run with a sign of life since `from` has certainly lasted until `until`.
+    fn continue_through(&mut self, Interval { from, to: until }: Interval) {
+        let last = self.life.runs.last_mut();
+        if let Some(run) = last.filter(|run| run.end == End::Open && run.time.to >= from) {
             if let Some(pause) = run.pauses.last_mut().filter(|pause| pause.to == run.time.to) {
                 pause.to = pause.to.max(until);
             }
@@ -288,12 +289,12 @@ impl<'a> UsageBook<'a> {
         self
     }
 
-    /// Assumes that all open runs have certainly lasted until `until`.
-    pub fn continued_until(mut self, until: i64) -> Self {
+    /// Assumes that the open runs with a sign of life since the start of `time` have certainly lasted until its end.
+    pub fn continued(mut self, time: Interval) -> Self {
         self.usage
             .values_mut()
             .flatten()
-            .for_each(|usage| usage.continue_until(until));
+            .for_each(|usage| usage.continue_through(time));
         self
     }
 

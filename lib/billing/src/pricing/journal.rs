@@ -6,9 +6,10 @@ use crate::statement::Rules;
 use crate::statement::text::days_later;
 use crate::tariff::record::Record;
 use billing_terms::{Issued, IssuedTax};
+use serde::Serialize;
 
 /// A statement's sums, as decimal numbers.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Sums {
     /// The total before taxes.
     pub net: String,
@@ -31,7 +32,7 @@ impl Sums {
 }
 
 /// A statement's days in its time zone, each written like `2026-12-01`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Dates {
     /// The day of issue.
     pub issued: String,

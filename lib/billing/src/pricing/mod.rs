@@ -17,6 +17,7 @@ pub mod journal;
 pub mod last_reports;
 pub mod late;
 pub mod lines;
+pub mod outlook;
 pub mod parties;
 pub mod preview;
 pub mod statement;

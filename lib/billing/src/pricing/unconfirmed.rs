@@ -72,7 +72,7 @@ impl Pricing<'_> {
         };
         let book = wider.unwrap_or_else(|| self.evidence.recordings.book_by(rules));
         let billed: Exact = statement.lines.iter().map(|line| number(&line.amount)).sum();
-        let more = amounts::sum(&self.scopes, &book.continued_until(period.to)) - billed;
+        let more = amounts::sum(&self.scopes, &book.continued(Interval::new(i64::MIN, period.to))) - billed;
         runs.amount = fixed(&more.max(whole(0)), self.decimals());
         Some(runs)
     }

@@ -5,7 +5,7 @@ use super::record::{Record, TariffMessage};
 use super::terms::{Subscription, Terms};
 use crate::money::{Exact, decimals_of, exact, fixed, number, whole};
 use crate::statement::PlanUse;
-use billing_terms::{AccountChange, Extra, Tariff, TariffAction, Tax};
+use billing_terms::{AccountChange, Calendar, Extra, Tariff, TariffAction, Tax};
 use e2l_reader::rfc3339;
 use e2l_usage::{Filter, ForeignTimes, Interval};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,6 +41,25 @@ impl Record {
     /// Returns whether this is a customer's account, and not a tariff between actors.
     pub fn is_account(&self) -> bool {
         self.exchange.account.is_some()
+    }
+
+    /// Returns the calendar of the newest agreed version, or that of UTC if there is none.
+    pub fn calendar(&self) -> Calendar {
+        let newest = self.agreed(u32::MAX).ok().and_then(|mut versions| versions.pop());
+        newest.map(|terms| terms.calendar).unwrap_or_default()
+    }
+
+    /// Returns the day of a moment in that calendar, such as `2026-12-01`.
+    pub fn day(&self, nano: i64) -> String {
+        format!("{:.10}", self.calendar().show(nano))
+    }
+
+    /// Returns the reasons of the disputes and their answers. An account's are digests, which a caller may replace for display.
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.said.iter_mut().filter_map(|said| match &mut said.deed {
+            TariffAction::Dispute { reason: text, .. } | TariffAction::Answer { text, .. } => Some(text),
+            _ => None,
+        })
     }
 
     /// Returns the changes before statement `number`, each with its message, by their day.

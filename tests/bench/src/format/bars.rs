@@ -52,6 +52,10 @@ impl Bar {
     }
 }
 
+/// The 99th percentile of the latency of a customer's cost, in milliseconds.
+pub const PORTAL_P99: Bar = Bar::at_most(100.0, 50.0);
+/// The portal's peak memory, in MB.
+pub const PORTAL_MEMORY: Bar = Bar::at_most(300.0, 150.0);
 /// Events per second that become final on all three peers.
 pub const THROUGHPUT: Bar = Bar::at_least(30_000.0, 50_000.0);
 /// CPU time of the whole network at saturation, in microseconds per event.

@@ -77,7 +77,7 @@ pub enum Part {
     Reads,
     /// What `e2l usage` takes for a month.
     Month,
-    /// The import of customers, and their month-end.
+    /// The import of customers, their portal, and their month-end.
     Customers,
     /// Catching up and starting, with a new container in each event.
     Restart,

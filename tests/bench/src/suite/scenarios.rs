@@ -179,9 +179,13 @@ impl Suite<'_> {
             self.sizes.customers,
             self.args.keep.as_ref().map(|keep| keep.join("customers")),
         );
+        // Long enough for every cost to be computed again.
+        let seconds = if self.args.quick { 1 } else { 70 };
         let stage = Stage::with_collectors(1, kept.as_deref());
         let measured = self
-            .scenario("customers", stage, async |stage| customers(stage, count).await)
+            .scenario("customers", stage, async |stage| {
+                customers(stage, count, seconds).await
+            })
             .await?;
         let Some(report): Option<CustomersReport> = measured else {
             return Ok(());
@@ -207,6 +211,34 @@ impl Suite<'_> {
                 bars::MONTH_END,
             ));
         }
+        let portal = report.portal;
+        for (whose, page) in [
+            ("an ordinary", portal.ordinary_page),
+            ("the largest", portal.largest_page),
+        ] {
+            self.show(
+                format!("{all}: {whose} customer's overview"),
+                format!("{} ms, {} KB", figure(page.milliseconds), page.bytes / 1000),
+            );
+        }
+        self.show(
+            format!("{all}: all costs, after the portal's start"),
+            format!("{} s", figure(portal.first_costs_seconds)),
+        );
+        self.rows.extend([
+            Row::judged(
+                format!("{all}: p99 of 500 costs a second"),
+                portal.cost_p99_ms,
+                " ms",
+                bars::PORTAL_P99,
+            ),
+            Row::judged(
+                format!("{all}: the portal's memory"),
+                portal.peak_rss_bytes as f64 / 1e6,
+                " MB",
+                bars::PORTAL_MEMORY,
+            ),
+        ]);
         Ok(())
     }
 

@@ -149,8 +149,10 @@ impl Company {
     fn private_statement(&self, bill: &Path) -> Value {
         let page = std::fs::read_to_string(bill).unwrap();
         let file = StatementFile::parse(&page).unwrap().unwrap();
+        let mut proofs = Vec::new();
+        file.answers().unwrap().write_pieces(&mut proofs).unwrap();
         let text = page.split_once("<template").unwrap().0.to_owned()
-            + &String::from_utf8_lossy(&file.answers().unwrap().to_pieces())
+            + &String::from_utf8_lossy(&proofs)
             + &serde_json::to_string(&(&file.statement, &file.buyer)).unwrap();
         let own = (0..CUSTOMERS)
             .find(|customer| word("handle", *customer) == file.statement.customer)

@@ -1,7 +1,7 @@
 //! Answers the console's queries by calling the functions that implement the `e2l` commands.
 
 use crate::commands::history::receipt::TransactionPrefix;
-use crate::commands::statement::bill_html;
+use crate::commands::statement::bill_file;
 use crate::commands::status::{collectors, incidents, peers};
 use crate::commands::usage;
 use crate::error::{CliError, CliResult, Exit};
@@ -87,7 +87,7 @@ impl Backend for SessionBackend {
     fn bill<'a>(&'a self, statement: &'a str) -> Reply<'a, String> {
         Box::pin(async move {
             let name = statement.parse().map_err(Failure::malformed)?;
-            bill_html(&self.0, &name).await.map_err(failure)
+            Ok(bill_file(&self.0, &name).await.map_err(failure)?.html)
         })
     }
 

@@ -4,7 +4,7 @@ use crate::error::{CliError, CliResult};
 use crate::values::day::parse_day;
 use e2l_billing::contract::Tax;
 use e2l_billing::parse_exact;
-use e2l_customers::{DetailFields, Owners, Request};
+use e2l_customers::{DetailFields, Owners, Request, owner};
 use e2l_ledger::event::labels::OWNER;
 
 /// Options of `e2l customer add` and `change`.
@@ -74,15 +74,6 @@ fn percent(text: &str) -> Result<String, &'static str> {
     parse_exact(number)
         .map(|_| number.to_owned())
         .ok_or("write a percentage, such as 12.5")
-}
-
-/// Returns the owner that a person means by `shop`, `project=shop` or `e2l.owner=VALUE`.
-pub fn owner(text: &str) -> String {
-    match text.split_once('=') {
-        None => format!("project={text}"),
-        Some((OWNER, _)) => format!("label:{text}"),
-        Some(_) => text.to_owned(),
-    }
 }
 
 impl TermsArgs {

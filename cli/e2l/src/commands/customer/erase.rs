@@ -4,9 +4,14 @@ use crate::commands::billing::accounts;
 use crate::error::{CliError, CliResult};
 use crate::output::{Column, Listing, Table};
 use crate::session::Session;
+use e2l_billing::Record;
 use serde_json::json;
 
-pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {
+/// Erases a customer from the customers' file. Returns its account.
+///
+/// # Errors
+/// Its last bill is not issued, the file lacks it, or no peer answers.
+pub async fn erase(session: &Session, handle: &str) -> CliResult<Record> {
     let accounts = accounts::read(session, session.actor()).await?;
     let (record, mut file) = (accounts::find(&accounts, handle)?, session.customers()?);
     let exchange = &record.exchange;
@@ -51,7 +56,18 @@ pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {
         "{handle} is erased from {}. Your backups and the CSV files that you import keep it until you delete them.",
         file.path().display()
     ));
+    if !exchange.statements.is_empty() {
+        session.warn(
+            "tax law may oblige you to keep its bills for years. Keep their files: they still verify, but they cannot be \
+             written again with the name",
+        );
+    }
+    Ok(record.clone())
+}
 
+pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {
+    let record = erase(session, handle).await?;
+    let exchange = &record.exchange;
     let mut table = Table::new([
         Column::new("BILL").names(),
         Column::new("ISSUED"),
@@ -71,12 +87,6 @@ pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {
         ]);
         items.push(
             json!({ "statement": name, "date": day, "total": issued.total, "currency": exchange.currency }),
-        );
-    }
-    if !items.is_empty() {
-        session.note(
-            "Tax law may oblige you to keep these bills for years. Keep their files: they still verify, but they cannot be \
-             written again with the name.",
         );
     }
     let listing = Listing {

@@ -7,11 +7,20 @@ use crate::error::{CliError, CliResult};
 use crate::files::csv;
 use crate::output::{Style, quoted};
 use crate::session::{Session, say_wrapped};
-use std::collections::BTreeSet;
+use e2l_customers::Edit;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliResult<()> {
-    let content = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
+/// Imports the `content` of a CSV file called `name`. Returns what has changed, or else what is wrong with each bad row.
+///
+/// # Errors
+/// It is no list of customers, or no peer answers.
+pub async fn import(
+    session: &Session,
+    name: &str,
+    content: Vec<u8>,
+    dry_run: bool,
+) -> CliResult<Result<Vec<Edit>, BTreeMap<usize, String>>> {
     let sheet = csv::records(content).and_then(|records| Sheet::of(&records));
     let Sheet {
         rows,
@@ -19,7 +28,7 @@ pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliRes
         ignored,
     } = sheet.map_err(|why| {
         CliError::usage(
-            format!("{}: {}", path.display(), quoted(why)),
+            format!("{name}: {}", quoted(why)),
             "save it as CSV with the columns customer, plan, projects and from",
         )
     })?;
@@ -54,25 +63,31 @@ pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliRes
         }
     }
     if !faults.is_empty() {
-        for (number, why) in &faults {
-            say_wrapped(Style::Bad, &format!("row {number}: {}", quoted(why)));
-        }
-        return Err(CliError::refused(
-            format!(
-                "{} has bad rows ({}), so nothing was imported",
-                path.display(),
-                faults.len()
-            ),
-            "correct them, and import the file again",
-        ));
+        return Ok(Err(faults));
     }
-    // Send first, because a closed pipe ends the command with exit code 0.
     if !dry_run {
         apply(session, &mut editor).await?;
     }
-    print(session, &editor.edits)?;
-    let all = BTreeSet::from_iter(editor.edits.iter().map(|edit| &edit.customer)).len();
-    let new = editor.edits.iter().filter(|edit| edit.is_new).count();
+    Ok(Ok(editor.edits))
+}
+
+pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliResult<()> {
+    let content = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
+    let name = path.display().to_string();
+    let edits = import(session, &name, content, dry_run)
+        .await?
+        .map_err(|faults| {
+            for (number, why) in &faults {
+                say_wrapped(Style::Bad, &format!("row {number}: {}", quoted(why)));
+            }
+            CliError::refused(
+                format!("{name} has bad rows ({}), so nothing was imported", faults.len()),
+                "correct them, and import the file again",
+            )
+        })?;
+    print(session, &edits)?;
+    let all = BTreeSet::from_iter(edits.iter().map(|edit| &edit.customer)).len();
+    let new = edits.iter().filter(|edit| edit.is_new).count();
     if all > 0 {
         let end = if dry_run { "; nothing was sent" } else { "" };
         session.note(&format!("customers: {new} new, {} changed{end}", all - new));

@@ -1,8 +1,7 @@
 //! Reads the cells of a list of customers.
 
-use super::arguments::owner;
 use crate::values::day::parse_day;
-use e2l_customers::{DETAIL_FIELDS, DetailFields, Owners, Request, Row};
+use e2l_customers::{DETAIL_FIELDS, DetailFields, Owners, Request, Row, owner};
 use std::collections::BTreeMap;
 
 const REQUIRED: [&str; 4] = ["customer", "plan", "projects", "from"];

@@ -1,13 +1,13 @@
 //! `e2l customer list` and `show`.
 
-use crate::commands::billing::{accounts, calendar};
+use crate::commands::billing::accounts;
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise};
 use crate::session::Session;
 use crate::unix_now_nano;
-use e2l_billing::contract::{Extra, Tax};
-use e2l_billing::{Details, Record};
-use e2l_customers::{CustomerFile, DetailFields, in_words};
+use e2l_billing::Details;
+use e2l_billing::contract::Extra;
+use e2l_customers::{Customer, CustomerFile, DetailFields, short_owner};
 use serde::Serialize;
 use std::io::Write;
 
@@ -29,64 +29,8 @@ const COLUMNS: [&str; 15] = [
     "email",
 ];
 
-/// A customer today, or on its first or last day.
-#[derive(Serialize)]
-struct Customer {
-    customer: String,
-    state: &'static str,
-    plan: String,
-    owners: Vec<String>,
-    from: String,
-    until: Option<String>,
-    discount: Option<String>,
-    taxes: Option<Vec<Tax>>,
-    #[serde(flatten)]
-    details: Details,
-    #[serde(skip)]
-    lacks_details: bool,
-}
-
-impl Customer {
-    fn of(record: &Record, file: &CustomerFile) -> CliResult<Self> {
-        let (now, calendar, handle) = (unix_now_nano(), calendar(record), &record.name.name);
-        let since = record
-            .exchange
-            .account
-            .as_ref()
-            .map_or(0, |account| account.since_nano);
-        let until = record.exchange.until_nano;
-        let terms = record.terms_at(u32::MAX, now.min(until.unwrap_or(i64::MAX) - 1).max(since));
-        let details = terms
-            .details
-            .as_ref()
-            .map(|digest| file.get::<Details>(digest))
-            .transpose()?;
-        let is_erased = file.is_erased(handle)?;
-        let day = |nano: i64| format!("{:.10}", calendar.show(nano));
-        Ok(Self {
-            customer: handle.clone(),
-            state: match until {
-                _ if is_erased => "erased",
-                Some(until) if until <= now.max(since) => "ended",
-                Some(_) => "leaving",
-                None if now < since => "joining",
-                None => "active",
-            },
-            plan: terms.plan.unwrap_or_default(),
-            owners: terms.owners.into_iter().collect(),
-            from: day(since),
-            until: until.map(day),
-            discount: terms.discount,
-            taxes: terms.taxes,
-            lacks_details: details == Some(None) && !is_erased,
-            details: details.flatten().map(|known| known.value).unwrap_or_default(),
-        })
-    }
-
-    fn owners_in_words(&self) -> String {
-        let each = self.owners.iter().map(|owner| owner.trim_start_matches("label:"));
-        Vec::from_iter(each.map(|owner| owner.strip_prefix("project=").unwrap_or(owner))).join(" ")
-    }
+fn owners_in_words(customer: &Customer) -> String {
+    Vec::from_iter(customer.owners.iter().map(|owner| short_owner(owner))).join(" ")
 }
 
 fn warn_of_lacking(session: &Session, customers: &[Customer], file: &CustomerFile) {
@@ -106,8 +50,8 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
     let customers = accounts
         .records
         .values()
-        .map(|record| Customer::of(record, &file));
-    let customers = customers.collect::<CliResult<Vec<_>>>()?;
+        .map(|record| Customer::of(record, &file, unix_now_nano()));
+    let customers = customers.collect::<Result<Vec<_>, _>>()?;
     let mut table = Table::new([
         Column::new("CUSTOMER").names(),
         Column::new("NAME").shrink(12),
@@ -121,7 +65,7 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
             Cell::new(&one.customer, Style::Bold),
             (&one.details.name).into(),
             (&one.plan).into(),
-            one.owners_in_words().into(),
+            owners_in_words(one).into(),
             (&one.from).into(),
             Cell::new(
                 one.state,
@@ -176,29 +120,14 @@ pub(super) async fn one(session: &Session, handle: &str) -> CliResult<()> {
         session.customers()?,
     );
     let record = accounts::find(&accounts, handle)?;
-    let (customer, calendar) = (Customer::of(record, &file)?, calendar(record));
-    let day = |nano: i64| format!("{:.10}", calendar.show(nano));
-    let (mut changes, mut known) = (Vec::new(), Details::default());
-    for (change, _) in record.changes(u32::MAX) {
-        let details = change
-            .details
-            .as_ref()
-            .map(|digest| file.get(digest))
-            .transpose()?
-            .flatten();
-        let details = details.map_or_else(|| known.clone(), |salted| salted.value);
-        let what = in_words(change, &DetailFields::between(&known, &details));
-        changes.push(Change {
-            from: day(change.from_nano),
-            what,
-        });
-        known = details;
-    }
+    let customer = Customer::of(record, &file, unix_now_nano())?;
+    let changes = Customer::changes(record, &file)?.into_iter();
+    let changes = changes.map(|(from, what)| Change { from, what }).collect();
     let statements = (1..).map_while(|number| {
         let (issued, _) = record.issued(number)?;
         Some(Listed {
             statement: format!("{}/{number}", record.name),
-            last_day: day(issued.until_nano - 1),
+            last_day: record.day(issued.until_nano - 1),
             total: issued.total.clone(),
             state: record.state_of(number)?.to_string(),
         })
@@ -248,7 +177,7 @@ fn print(
     );
     facts.extend([
         ("plan", customer.plan.clone()),
-        ("projects", customer.owners_in_words()),
+        ("projects", owners_in_words(customer)),
     ]);
     facts.extend(
         customer

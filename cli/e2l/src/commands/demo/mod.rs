@@ -1,10 +1,11 @@
 //! `e2l demo`: the same daemons as in a real deployment, all on this machine.
 //!
-//! `start` runs a local network with the chosen event `source` and the `sample` shop. `overview` prints the
+//! `start` runs a local network with the chosen event `source`, the `sample` shop and the `hosting` customers. `overview` prints the
 //! introduction. `live` then prints events, and the `narrator`'s messages about the daemons, until the demo
 //! is stopped. `tamper` runs in a second terminal.
 
 mod as_actor;
+mod hosting;
 mod live;
 mod narrator;
 mod overview;
@@ -26,6 +27,7 @@ use crate::say;
 use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global, directory_flag};
 use e2l_console::{Console, listen, serve};
+use e2l_daemon::Protection;
 use e2l_devnet::StopSignal;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -44,7 +46,7 @@ pub struct DemoArgs {
     /// replay:FILE; synthetic. This leaves out the sample
     #[arg(long, value_name = "SOURCE")]
     pub source: Option<DemoSource>,
-    /// Leave out the sample shop and its bill
+    /// Leave out the sample customers, their bills and the portal
     #[arg(long)]
     pub no_sample: bool,
     /// Stop after so many seconds
@@ -85,6 +87,7 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
     );
     let shown = live::show(&mut started, &stop).await;
     say!("\nStopping the collectors, then the peers...");
+    drop(started.portal.take());
     let bad = started.network.stop().await;
     shown?;
     say!("{}", Terminal::stderr().wrap(&goodbye(args), ""));
@@ -101,7 +104,14 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
 /// then runs without the console.
 async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
     let listener = listen(None).await.ok()?;
-    let console = Console::new(SessionBackend(session.clone()), &listener, true, None).ok()?;
+    let console = Console::new(
+        SessionBackend(session.clone()),
+        &listener,
+        Protection::NONE,
+        true,
+        None,
+    )
+    .ok()?;
     let (entrance, stop) = (console.entrance(), stop.clone());
     tokio::spawn(serve(listener, console, async move { stop.wait().await }));
     Some(entrance)

@@ -24,6 +24,12 @@ pub fn render(demo: &Started, console: Option<&str>, terminal: Terminal) -> Stri
     for (what, fact) in facts(demo) {
         text += &terminal.wrap(&format!("  {what:<10} {fact}\n"), &" ".repeat(13));
     }
+    if let Some(portal) = &demo.portal {
+        text += &format!(
+            "\nOpen the page of one of the provider's dozen customers:\n{}",
+            accent(&portal.link)
+        );
+    }
     if let Some(console) = console {
         text += &format!("\nOpen the console in a browser:\n{}", accent(console));
     }
@@ -56,7 +62,7 @@ fn facts(demo: &Started) -> Vec<(&'static str, String)> {
     facts.extend(demo.bill.as_ref().map(|_| {
         (
             "sample",
-            "an invented shop since last month, and its bill".to_owned(),
+            "invented customers since last month, and their bills".to_owned(),
         )
     }));
     facts.push(match &demo.source {
@@ -81,11 +87,11 @@ fn with_bill(demo: &Started, bill: &SampleBill) -> [Suggestion; 3] {
     );
     [
         (
-            "See last month's bill, which its customer disputes by now",
+            "See last month's bills, of which user disputes its own by now",
             vec![format!("{e2l} statement list{network}")],
         ),
         (
-            "Verify it offline, as the customer did when it arrived",
+            "Verify that bill offline, as user did when it arrived",
             vec![format!("{e2l} verify {file}{network}")],
         ),
         (

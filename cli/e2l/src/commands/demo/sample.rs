@@ -5,7 +5,7 @@
 //! actor.
 
 use crate::commands::billing::live_reader;
-use crate::commands::demo::run_as;
+use crate::commands::demo::{hosting, run_as};
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::session::Session;
@@ -16,13 +16,15 @@ use e2l_devnet::NetworkDir;
 use e2l_devnet::wait_for_all;
 use e2l_ledger::event::Day;
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const ISSUER: &str = "provider";
+pub const ISSUER: &str = "provider";
 const CUSTOMER: &str = "user";
 /// Name of the sample's collector, and of its tariff.
 const NAME: &str = "sample";
+/// The name of each of the sample's collectors, and its source.
+const COLLECTORS: [(&str, &str); 2] = [(NAME, "sample"), (hosting::COLLECTOR, "sample-hosting")];
 const TARIFF: &str = include_str!("sample.toml");
 /// The sample's statement.
 pub const STATEMENT: &str = "provider/sample/1";
@@ -50,36 +52,44 @@ impl Sample<'_> {
     }
 
     /// Returns the first day of the month before the network was created.
-    fn first_day(&self) -> Day {
+    pub fn first_day(&self) -> Day {
         let (utc, created) = (Calendar::default(), self.0.genesis().genesis.created_nano);
         Day::of(utc.month(utc.month(created).start - 1).start)
     }
 
-    /// Returns the `--source` argument of the sample's collector.
-    pub fn source(&self) -> String {
-        format!("sample:{}", self.first_day())
+    /// Returns whether the network has the hosted customers too. One that an earlier release has made does not.
+    pub fn has_hosting(&self) -> bool {
+        self.0.actor_dir(ISSUER).join(hosting::COLLECTOR).exists()
     }
 
-    /// Issues the certificate of the sample's collector.
+    /// Returns the `--source` argument of the collector in `directory`, if that is one of the sample's.
+    pub fn source(&self, directory: &Path) -> Option<String> {
+        let (_, source) = COLLECTORS
+            .iter()
+            .find(|(name, _)| directory == self.0.actor_dir(ISSUER).join(name))?;
+        Some(format!("{source}:{}", self.first_day()))
+    }
+
+    /// Issues the certificates of the sample's collectors.
     ///
     /// # Errors
     /// The files cannot be written.
     pub async fn enrol(&self) -> CliResult<()> {
-        self.run(
-            ISSUER,
-            &[
+        for (name, _) in COLLECTORS {
+            let arguments = [
                 "network",
                 "cert",
                 "issue",
                 "--role",
                 "collector",
                 "--name",
-                NAME,
+                name,
                 "--out",
-            ],
-            Some(self.collector_dir()),
-        )
-        .await
+            ];
+            self.run(ISSUER, &arguments, Some(self.0.actor_dir(ISSUER).join(name)))
+                .await?;
+        }
+        Ok(())
     }
 
     /// Waits until the sample's collector has sent a heartbeat after `since_nano`. Then runs the billing
@@ -92,7 +102,7 @@ impl Sample<'_> {
         let (day, file) = (self.first_day().to_string(), |name| self.0.path().join(name));
         replace_file(&file("sample.toml"), TARIFF.replace("FIRST_DAY", &day).as_bytes())?;
         replace_file(&file("verify.html"), verify_page().as_bytes())?;
-        wait_for_collector(session, since_nano).await?;
+        wait_for_collector(session, NAME, since_nano).await?;
         let (tariff, month) = (format!("{ISSUER}/{NAME}"), format!("{day:.7}"));
         let steps: [(_, &[&str], _); 4] = [
             (ISSUER, &["tariff", "propose"], Some(file("sample.toml"))),
@@ -140,7 +150,8 @@ impl Sample<'_> {
         })
     }
 
-    async fn run(&self, actor: &str, arguments: &[&str], path: Option<PathBuf>) -> CliResult<()> {
+    /// Runs a command as an actor, with `path` as its last argument.
+    pub async fn run(&self, actor: &str, arguments: &[&str], path: Option<PathBuf>) -> CliResult<()> {
         let arguments = Vec::from_iter(
             arguments
                 .iter()
@@ -164,10 +175,10 @@ async fn record(session: &Session) -> CliResult<Option<Record>> {
     }
 }
 
-/// Waits for a heartbeat of the sample's collector. That collector sends its first heartbeat only after all
+/// Waits for a heartbeat of one of the sample's collectors. It sends its first heartbeat only after all
 /// past events.
-async fn wait_for_collector(session: &Session, since_nano: i64) -> CliResult<()> {
-    let member = format!("{ISSUER}/collector/{NAME}");
+pub async fn wait_for_collector(session: &Session, name: &str, since_nano: i64) -> CliResult<()> {
+    let member = format!("{ISSUER}/collector/{name}");
     let wait = async {
         loop {
             let collectors = session.client().collectors().await?.collectors;
@@ -183,7 +194,7 @@ async fn wait_for_collector(session: &Session, since_nano: i64) -> CliResult<()>
     tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| {
         Err(CliError::refused(
             format!("the sample was not recorded within {} s", TIMEOUT.as_secs()),
-            "see logs/provider-sample.log in the demo's directory, or run with --no-sample",
+            format!("see logs/provider-{name}.log in the demo's directory, or run with --no-sample"),
         ))
     })
 }

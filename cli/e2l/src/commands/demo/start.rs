@@ -1,6 +1,7 @@
 //! Creates or reopens the demo's network, starts it, and adds the sample.
 
 use crate::commands::demo::DemoArgs;
+use crate::commands::demo::hosting::DemoPortal;
 use crate::commands::demo::sample::{Sample, SampleBill};
 use crate::commands::demo::source::{ChosenSource, choose};
 use crate::contracts::file::ContractFile;
@@ -23,6 +24,8 @@ pub struct Started {
     pub source: Option<ChosenSource>,
     /// The sample's bill; `None` without a sample.
     pub bill: Option<SampleBill>,
+    /// The portal of the sample's hosted customers.
+    pub portal: Option<DemoPortal>,
     /// A session with the role `client`. By default it belongs to the first actor.
     pub session: Session,
     /// A peer's status at the time when startup finished.
@@ -50,12 +53,13 @@ pub async fn start(args: &DemoArgs, global: &Global, stop: &StopSignal) -> CliRe
         () = stop.wait() => None,
     };
     match running.transpose() {
-        Ok(Some((status, bill))) => Ok(Some(Started {
+        Ok(Some((status, bill, portal))) => Ok(Some(Started {
             network,
             source,
             session,
             status,
             bill,
+            portal,
         })),
         interrupted => {
             network.stop().await;
@@ -103,16 +107,16 @@ async fn run_all(
     network: &mut LocalNetwork,
     (source, has_sample): (Option<&ChosenSource>, bool),
     session: &Session,
-) -> CliResult<(StatusReply, Option<SampleBill>)> {
+) -> CliResult<(StatusReply, Option<SampleBill>, Option<DemoPortal>)> {
     say_wrapped(Style::Dim, "Waiting for the peers...");
     network.start_peers(session.client()).await?;
     let dir = network.dir.clone();
     let (sample, began_nano) = (Sample(&dir), crate::unix_now_nano());
     for actor in dir.actors() {
         for directory in dir.collector_dirs(actor)? {
-            let source = match directory == sample.collector_dir() {
-                true => has_sample.then(|| sample.source()),
-                false => source.map(|source| source.argument.clone()),
+            let source = match sample.source(&directory) {
+                Some(own) => has_sample.then_some(own),
+                None => source.map(|source| source.argument.clone()),
             };
             let Some(source) = source else { continue };
             network.start(DaemonSpec {
@@ -122,9 +126,13 @@ async fn run_all(
         }
     }
     if !has_sample {
-        return Ok((session.status().await?, None));
+        return Ok((session.status().await?, None, None));
     }
     say_wrapped(Style::Dim, "Recording and billing the sample...");
     let bill = sample.bill(session, began_nano).await?;
-    Ok((session.status().await?, Some(bill)))
+    let portal = match sample.has_hosting() {
+        true => Some(sample.host(session, began_nano).await?),
+        false => None,
+    };
+    Ok((session.status().await?, Some(bill), portal))
 }

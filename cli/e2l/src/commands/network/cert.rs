@@ -194,6 +194,17 @@ fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
 }
 
 fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
+    let (member, mut table) = (issue_member(args, settings)?, CertificateTable::default());
+    let file = |ending: &str| args.out.join(format!("{}.{ending}", member.role));
+    table.push(&member, file("pem"), file("key"), args.days);
+    table.print_one(settings.format)
+}
+
+/// Writes a new member's files.
+///
+/// # Errors
+/// As for [`run`].
+pub fn issue_member(args: &IssueArgs, settings: &Settings) -> CliResult<Member> {
     let home = Membership::of(settings)?;
     let admin = match &settings.place {
         IdentitySource::Network(network) => {
@@ -216,10 +227,7 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     issuer::check(&issued, &authority, &home.actor)?;
     issued.write(&args.out, stem).map_err(refused)?;
     add_context(&args.out, &home, &member)?;
-    let mut table = CertificateTable::default();
-    let file = |ending: &str| args.out.join(format!("{stem}.{ending}"));
-    table.push(&member, file("pem"), file("key"), args.days);
-    table.print_one(settings.format)
+    Ok(member)
 }
 
 /// The actor and network of a new member.

@@ -14,11 +14,19 @@ use std::path::Path;
 /// The directories of a backup, the inner ones first.
 const DIRECTORIES: [&str; 4] = ["data/ledger", "data", "chaincode", ""];
 
+/// What a backup has.
+pub struct Written {
+    /// The height of its ledger.
+    pub height: u64,
+    bytes: usize,
+    has_customers: bool,
+}
+
 /// Writes a backup of the peer of the caller's actor into a new directory.
 ///
 /// # Errors
 /// The directory exists or cannot be written, or the peer does not send a whole backup.
-pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
+pub async fn write(session: &Session, directory: &Path) -> CliResult<Written> {
     if directory.exists() {
         return Err(CliError::usage(
             format!("{} exists", directory.display()),
@@ -58,8 +66,7 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
         names.dedup();
     }
     // After the ledger, so that the copy has all details that the ledger names.
-    let customers = session.customers()?;
-    let has_customers = customers.copy_to(&root.join(Profile::CUSTOMERS))?;
+    let has_customers = session.customers()?.copy_to(&root.join(Profile::CUSTOMERS))?;
     for name in names.iter().map(String::as_str).chain(DIRECTORIES) {
         File::open(root.join(name))
             .and_then(|file| file.sync_all())
@@ -70,7 +77,20 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
     File::open(parent)
         .and_then(|parent| parent.sync_all())
         .map_err(failed)?;
-    let megabytes = bytes as f64 / 1e6;
+    Ok(Written {
+        height,
+        bytes,
+        has_customers,
+    })
+}
+
+pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
+    let Written {
+        height,
+        bytes,
+        has_customers,
+    } = write(session, directory).await?;
+    let (megabytes, customers) = (bytes as f64 / 1e6, session.customers()?);
     if let lacking @ 1.. = lacking_details(session, &customers).await? {
         return Err(CliError::refused(
             format!(

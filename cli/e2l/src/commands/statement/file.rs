@@ -1,14 +1,16 @@
 //! The files that a statement is written to.
 
+use super::{StatementName, verdict};
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
-use e2l_billing::{Details, Statement, StatementFile};
+use e2l_billing::{Details, Statement, StatementFile, pack_proofs};
 use e2l_client::LedgerClient;
 use e2l_ledger::event::logs::Recording;
-use e2l_query::{CheckedStatement, Reader};
+use e2l_portal::{BillFile, Proofs, ProvenAnswer};
+use e2l_query::{AccountQuestion, CheckedStatement, Reader};
 use e2l_reader::{RecordingSource, SharedPages, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -18,6 +20,9 @@ pub(super) type FileSource = RecordingSource<SharedPages<SharedPages<LedgerClien
 
 /// The beginnings of the names of the logs that the bills of many customers read.
 const SHARED_LOGS: [&[u8]; 4] = [b"plan/", b"reports/", b"heartbeats/", b"collectors/"];
+
+/// The most bytes of proofs that a browser is sent: those of about 30,000 short runs.
+const MAX_BROWSER_BYTES: usize = 64 << 20;
 
 /// Returns a source for one file. A statement reads its owners' logs as of several heights, and searches them each time.
 fn source_of(shared: &SharedPages<LedgerClient>) -> FileSource {
@@ -95,6 +100,41 @@ impl<'a> FileReader<'a> {
             );
         }
     }
+}
+
+/// Renders an issued statement as a bill: one HTML file with its proofs.
+///
+/// # Errors
+/// There is no such statement, it does not follow from the ledger, or its proofs are too large for a file.
+pub async fn bill_file(session: &Session, name: &StatementName) -> CliResult<BillFile> {
+    let source = FileReader::new(session)?;
+    let checked = source.reader().check(&name.tariff, name.number).await?;
+    verdict::refuse_false(&checked.verdict, &name.to_string())?;
+    Ok(BillFile {
+        html: checked.to_html(&source.file(&checked).await?),
+        is_private: source.is_private(),
+    })
+}
+
+/// Answers a question of an account's customer, and adds the proofs if they are for its eyes.
+///
+/// # Errors
+/// There is no such account or statement, or no peer answers.
+pub async fn proven_answer(session: &Session, question: &AccountQuestion) -> CliResult<ProvenAnswer> {
+    let source = FileReader::new(session)?;
+    let answer = question
+        .answer(&Reader {
+            viewer: "",
+            ..source.reader()
+        })
+        .await?;
+    let (recorded, anchor) = (source.verifier.source(), source.verifier.anchor());
+    let proofs = match source.is_private() {
+        false => Proofs::NotPrivate,
+        true if recorded.size() > MAX_BROWSER_BYTES => Proofs::TooLarge,
+        true => pack_proofs(&recorded.answers(anchor)).map_or(Proofs::TooLarge, Proofs::Packed),
+    };
+    Ok(ProvenAnswer { answer, proofs })
 }
 
 /// The file that `--out` names for a statement. Its extension selects the format.

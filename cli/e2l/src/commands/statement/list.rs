@@ -1,6 +1,6 @@
 //! `e2l statement list`.
 
-use crate::commands::billing::{ScopeArgs, accounts, calendar, live_reader, tariff_names, unagreed};
+use crate::commands::billing::{ScopeArgs, accounts, live_reader, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, stamp};
 use crate::session::Session;
@@ -30,7 +30,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
         records.extend(accounts::read(session, issuer).await?.records.into_values());
     }
     for record in records {
-        let (name, calendar) = (&record.name, calendar(&record));
+        let (name, calendar) = (&record.name, record.calendar());
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;

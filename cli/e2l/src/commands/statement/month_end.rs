@@ -16,9 +16,11 @@ use crate::files::replace::replace_file;
 use crate::output::quoted;
 use crate::reading::progress::Progress;
 use crate::session::Session;
+use crate::values::month::Month;
 use drafts::{Bill, Stage};
 use e2l_billing::contract::{Message, TariffAction, logs};
 use e2l_billing::{CHAINCODE, Record};
+use e2l_portal::MonthEnd;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -45,6 +47,26 @@ pub(super) async fn run(
             return Err(CliError::usage("the bills need a directory", "add --out bills/"));
         }
     };
+    let (bills, report) = close(session, end, directory).await?;
+    match directory {
+        None => review::print(session, &report, &bills),
+        Some(directory) => review::print_result(session, &report, &bills, directory),
+    }
+}
+
+/// Reviews the end of a month. With a directory, it issues the bills and writes them there.
+///
+/// # Errors
+/// There is no customer, the month has not ended, the directory cannot be written, or no peer answers.
+pub async fn report(session: &Session, month: Month, directory: Option<&Path>) -> CliResult<MonthEnd> {
+    Ok(close(session, &EndArgs::of_month(month), directory).await?.1)
+}
+
+async fn close(
+    session: &Session,
+    end: &EndArgs,
+    directory: Option<&Path>,
+) -> CliResult<(Vec<Bill>, MonthEnd)> {
     let records = agreed_tariffs(session, session.actor(), None).await?;
     if records.is_empty() {
         return Err(CliError::refused(
@@ -59,12 +81,17 @@ pub(super) async fn run(
     }
     let mut bills = drafts::prepare(session, &records, end).await?;
     let Some(directory) = directory else {
-        return review::print(session, &records, &bills).await;
+        let mut report = review::report(&bills);
+        report
+            .attention
+            .extend(review::unassigned(session, &records, &bills).await?);
+        return Ok((bills, report));
     };
     let records = issue(session, &mut bills).await?;
     write(session, &records, &mut bills, directory).await?;
     journal::write(session, &records, directory).await?;
-    review::print_result(session, &bills, directory)
+    let report = review::report(&bills);
+    Ok((bills, report))
 }
 
 /// Returns where a statement's bill is kept.

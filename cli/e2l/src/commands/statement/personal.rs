@@ -3,7 +3,7 @@
 use crate::commands::billing::live_reader;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_billing::contract::{TariffAction, is_text};
+use e2l_billing::contract::is_text;
 use e2l_billing::{Record, TariffName};
 use e2l_customers::salted;
 
@@ -38,13 +38,10 @@ pub(super) fn reveal(session: &Session, record: &mut Record) -> CliResult<()> {
         return Ok(());
     }
     let file = session.customers()?;
-    for said in &mut record.said {
-        if let TariffAction::Dispute { reason: text, .. } | TariffAction::Answer { text, .. } = &mut said.deed
-        {
-            *text = file
-                .get(text)?
-                .map_or_else(|| "(not in your customers' file)".to_owned(), |known| known.value);
-        }
+    for text in record.texts_mut() {
+        *text = file
+            .get(text)?
+            .map_or_else(|| "(not in your customers' file)".to_owned(), |known| known.value);
     }
     Ok(())
 }

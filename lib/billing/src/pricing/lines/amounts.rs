@@ -68,15 +68,11 @@ pub fn sum(scopes: &[VersionScope<'_>], book: &UsageBook<'_>) -> Exact {
 /// Prices one line. `before` is the exact amount of the earlier lines that it is rounded with.
 fn amount(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>, before: Exact) -> LineAmount {
     let (least, most, above_hosts) = by_tier(scope, priced, book);
-    let cost = |quantities: &[Exact]| -> Exact {
-        let each = quantities.iter().zip(&priced.tiers);
-        each.map(|(quantity, (_, price))| quantity * price).sum()
-    };
     let rounded =
-        |quantities: &[Exact]| scope.rounded(&(&before + cost(quantities))) - scope.rounded(&before);
+        |quantities: &[Exact]| scope.rounded(&(&before + cost(priced, quantities))) - scope.rounded(&before);
     let (proven, possible) = (rounded(&least), rounded(&most));
     let quantities = scope.billed((least, most));
-    let exact = cost(&quantities);
+    let exact = cost(priced, &quantities);
     LineAmount {
         amount: scope.billed((&proven, &possible)).clone(),
         running_sum: before + &exact,
@@ -148,13 +144,51 @@ fn by_tier(
             book,
         );
         let added = quantity(VersionScope { time, ..scope }, priced, book);
-        let share = share(scope, month);
-        let thresholds = Vec::from_iter(priced.tiers.iter().map(|(above, _)| above * &share));
+        let thresholds = thresholds(scope, priced, month);
         fill(&mut least, &thresholds, before.0, &added.least);
         fill(&mut most, &thresholds, before.1, &added.most);
         above_hosts += added.above_hosts;
     }
     (least, most, above_hosts)
+}
+
+/// Returns how much more a line costs within `scope`, which lies in one month, if its quantity grows as fast as in `past`.
+pub fn cost_at_pace(
+    scope: VersionScope<'_>,
+    priced: &PricedLine,
+    book: &UsageBook<'_>,
+    past: Interval,
+) -> Exact {
+    let within = |time| {
+        let measured = quantity(VersionScope { time, ..scope }, priced, book);
+        scope.billed((measured.least, measured.most))
+    };
+    if priced.rate.per == Unit::Month {
+        return whole(0);
+    }
+    let added = within(past) * whole(scope.time.length()) / whole(past.length()) - within(scope.time);
+    let month = scope.terms.calendar.month(scope.time.from);
+    let month = Interval::new(month.start, month.end);
+    let time = Interval::new(
+        scope.terms.allowance_time(month).from.max(scope.since),
+        scope.time.to,
+    );
+    let before = scope.billed(used(VersionScope { time, ..scope }, priced, book));
+    let mut quantities = vec![whole(0); priced.tiers.len()];
+    fill(&mut quantities, &thresholds(scope, priced, month), before, &added);
+    cost(priced, &quantities)
+}
+
+/// Returns the price of the quantities in a line's tiers.
+fn cost(priced: &PricedLine, quantities: &[Exact]) -> Exact {
+    let each = quantities.iter().zip(&priced.tiers);
+    each.map(|(quantity, (_, price))| quantity * price).sum()
+}
+
+/// Returns the quantities above which a line's tiers begin in a month.
+fn thresholds(scope: VersionScope<'_>, priced: &PricedLine, month: Interval) -> Vec<Exact> {
+    let share = share(scope, month);
+    priced.tiers.iter().map(|(above, _)| above * &share).collect()
 }
 
 /// Returns the factor of a month's free units and tiers.

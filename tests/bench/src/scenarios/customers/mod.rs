@@ -1,5 +1,6 @@
-//! Replays a hosting company's month, imports its customers, and issues their bills.
+//! Replays a hosting company's month, imports its customers, serves them on the portal, and issues their bills.
 
+mod portal;
 mod recording;
 
 use super::month::reading::{Reading, read};
@@ -9,6 +10,7 @@ use crate::stage::sampler::Sampler;
 use e2l_cli::error::CliResult;
 use e2l_cli::{say, unix_now_nano};
 use e2l_ledger::event::Day;
+use portal::PortalReport;
 use recording::{project, recording};
 use serde::Serialize;
 
@@ -41,17 +43,19 @@ pub struct CustomersReport {
     pub usage: Reading,
     /// `e2l customer import`.
     pub import: Reading,
+    /// `e2l portal`, before the month-end.
+    pub portal: PortalReport,
     /// `e2l statement draft --all`.
     pub review: Reading,
     /// `e2l statement issue --all`, with all files.
     pub month_end: Reading,
 }
 
-/// Measures last month with so many customers.
+/// Measures last month with so many customers. The portal is under load for so many `seconds`.
 ///
 /// # Errors
 /// Something does not start, or a command fails.
-pub async fn customers(stage: &mut Stage, customers: u32) -> CliResult<CustomersReport> {
+pub async fn customers(stage: &mut Stage, customers: u32, seconds: u32) -> CliResult<CustomersReport> {
     stage.start_peers().await?;
     let directory = stage.network.dir.path().to_owned();
     let file = |name: &str| directory.join(name).to_string_lossy().into_owned();
@@ -93,6 +97,7 @@ pub async fn customers(stage: &mut Stage, customers: u32) -> CliResult<Customers
         containers,
         usage: read(stage, &["usage", "--since", &from, "--until", &until]).await?,
         import: read(stage, &["customer", "import", &file("customers.csv")]).await?,
+        portal: portal::measure(stage, customers, seconds).await?,
         review: read(stage, &["statement", "draft", "--all", "--until", &until]).await?,
         month_end: read(
             stage,

@@ -1,11 +1,11 @@
 //! Finds out what each customer's bill for the month is, and whether it can be issued.
 
 use super::AT_ONCE;
-use crate::commands::billing::{EndArgs, calendar};
+use crate::commands::billing::EndArgs;
 use crate::commands::statement::file::FileReader;
 use crate::commands::statement::readiness::{Concern, Unissued};
 use crate::commands::tariff::some_of;
-use crate::error::{CliError, CliResult};
+use crate::error::{Cause, CliError, CliResult};
 use crate::reading::progress::Progress;
 use crate::session::Session;
 use e2l_billing::contract::{Issued, Rounding};
@@ -79,7 +79,7 @@ impl Bill {
 
     /// Holds this bill only, unless the error would meet all others too.
     pub fn hold_unless_fatal(&mut self, error: CliError) -> CliResult<()> {
-        match error.is_of_network() {
+        match error.cause() == Cause::Network {
             true => return Err(error),
             false => self.hold(error),
         }
@@ -131,7 +131,7 @@ impl Drafter<'_> {
             }
         };
         let (month, exchange) = (
-            Interval::new(calendar(record).month(until - 1).start, until),
+            Interval::new(record.calendar().month(until - 1).start, until),
             &record.exchange,
         );
         let mut bills = Vec::new();

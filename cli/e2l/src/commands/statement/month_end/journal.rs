@@ -1,7 +1,7 @@
 //! `journal.csv`: one row for each bill in the directory, and one that reverses it if it is cancelled.
 
 use super::path_of;
-use crate::commands::billing::{calendar, live_reader};
+use crate::commands::billing::live_reader;
 use crate::error::CliResult;
 use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
@@ -65,13 +65,7 @@ pub async fn write(session: &Session, records: &[Record], directory: &Path) -> C
                 .said
                 .iter()
                 .find(|said| said.deed == TariffAction::Cancel { statement: number });
-            let reversal = cancelled.map(|said| {
-                (
-                    "cancellation",
-                    format!("{:.10}", calendar(record).show(said.time_nano)),
-                    None,
-                )
-            });
+            let reversal = cancelled.map(|said| ("cancellation", record.day(said.time_nano), None));
             for (kind, date, due) in [("bill", dates.issued, dates.due)].into_iter().chain(reversal) {
                 let mut row = json!({
                     "statement": format!("{}/{number}", record.name), "kind": kind, "customer": record.exchange.customer,

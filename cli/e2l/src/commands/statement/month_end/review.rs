@@ -9,9 +9,9 @@ use crate::reading::history::Reader;
 use crate::session::Session;
 use e2l_billing::contract::Rounding;
 use e2l_billing::{Coverage, Record, Sums, Terms, fixed, parse_exact, round, sum_in_words};
+use e2l_portal::{Attention, MonthEnd, MonthEndBill};
 use e2l_usage::{EVENTS_CONTRACT, Question};
-use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -33,18 +33,12 @@ const COLUMNS: [&str; 11] = [
     "reasons",
 ];
 
-/// Something that needs a person.
-#[derive(Serialize)]
-struct Attention {
-    kind: &'static str,
-    /// The customer or the owner that it is about.
-    subject: String,
-    text: String,
-    /// Its worth before tax.
-    worth: Option<String>,
-    currency: String,
-    /// What to do, if it holds a bill back.
-    next: Option<String>,
+/// Returns the bills as data, with their concerns.
+pub fn report(bills: &[Bill]) -> MonthEnd {
+    MonthEnd {
+        attention: concerns(bills),
+        bills: bills.iter().map(row).collect(),
+    }
 }
 
 fn concerns(bills: &[Bill]) -> Vec<Attention> {
@@ -78,7 +72,7 @@ fn commonest(records: &[Record], until: i64) -> Option<Terms> {
 }
 
 /// Returns the month's usage that is no customer's, priced by the commonest plan.
-async fn unassigned(session: &Session, records: &[Record], bills: &[Bill]) -> CliResult<Vec<Attention>> {
+pub async fn unassigned(session: &Session, records: &[Record], bills: &[Bill]) -> CliResult<Vec<Attention>> {
     let period = bills.first().map(|bill| bill.month);
     let Some((period, plan)) = period.and_then(|period| Some((period, commonest(records, period.to)?)))
     else {
@@ -171,46 +165,49 @@ fn attention_in_words(all: &[Attention], most: usize, terminal: Terminal) -> Str
     text
 }
 
-fn row(bill: &Bill) -> Value {
+fn row(bill: &Bill) -> MonthEndBill {
     let last = bill.previous.as_ref();
     let last_sums = last
         .filter(|_| bill.is_account)
         .map(|last| Sums::of(&last.total, &last.taxes));
     let held = bill.concerns.iter().filter(|concern| concern.next.is_some());
-    json!({
-        "customer": bill.tariff.name,
-        "statement": bill.issued.as_ref().map(|issued| format!("{}/{}", bill.tariff, issued.number)),
-        "state": match bill.stage {
+    MonthEndBill {
+        customer: bill.tariff.name.clone(),
+        statement: bill
+            .issued
+            .as_ref()
+            .map(|issued| format!("{}/{}", bill.tariff, issued.number)),
+        state: match bill.stage {
             Stage::Held => "held",
             Stage::Ready => "ready",
             Stage::Issued | Stage::IssuedBefore => "issued",
         },
-        "currency": bill.currency,
-        "net": bill.sums.as_ref().map(|sums| &sums.net),
-        "tax": bill.sums.as_ref().map(|sums| &sums.tax),
-        "total": bill.issued.as_ref().map(|issued| &issued.total),
-        "last_net": last_sums.as_ref().map(|sums| &sums.net),
-        "last_tax": last_sums.as_ref().map(|sums| &sums.tax),
-        "last_total": last.map(|last| &last.total),
-        "reasons": Vec::from_iter(held.map(|concern| &concern.text)),
-    })
+        currency: bill.currency.clone(),
+        net: bill.sums.as_ref().map(|sums| sums.net.clone()),
+        tax: bill.sums.as_ref().map(|sums| sums.tax.clone()),
+        total: bill.issued.as_ref().map(|issued| issued.total.clone()),
+        last_net: last_sums.as_ref().map(|sums| sums.net.clone()),
+        last_tax: last_sums.map(|sums| sums.tax),
+        last_total: last.map(|last| last.total.clone()),
+        reasons: held.map(|concern| concern.text.clone()).collect(),
+    }
 }
 
 /// Prints what needs a person, and then the bills, as data. Returns `false` if the format is for people.
-fn print_data(session: &Session, attention: &[Attention], rows: &[Value]) -> CliResult<bool> {
+fn print_data(session: &Session, report: &MonthEnd) -> CliResult<bool> {
     match session.format() {
         Format::Table => return Ok(false),
         Format::Json => {
-            let object = json!({ "attention": attention, "bills": rows });
+            let object = json!(report);
             writeln!(std::io::stdout(), "{}", sanitise_json(&format!("{object:#}")))?;
         }
         format => {
-            attention_in_words(attention, LISTED, Terminal::stderr())
+            attention_in_words(&report.attention, LISTED, Terminal::stderr())
                 .lines()
                 .for_each(|line| crate::say!("{line}"));
             Listing {
                 columns: &COLUMNS,
-                items: rows,
+                items: &report.bills,
                 table: Table::new([]),
             }
             .print(format)?;
@@ -234,11 +231,8 @@ fn count(bills: &[Bill], stage: Stage) -> usize {
     bills.iter().filter(|bill| bill.stage == stage).count()
 }
 
-pub async fn print(session: &Session, records: &[Record], bills: &[Bill]) -> CliResult<()> {
-    let mut attention = concerns(bills);
-    attention.extend(unassigned(session, records, bills).await?);
-    let rows = Vec::from_iter(bills.iter().map(row));
-    if !print_data(session, &attention, &rows)? {
+pub fn print(session: &Session, report: &MonthEnd, bills: &[Bill]) -> CliResult<()> {
+    if !print_data(session, report)? {
         let mut table = Table::new([
             Column::new("CUSTOMER").names(),
             Column::new("NET").right(),
@@ -250,7 +244,7 @@ pub async fn print(session: &Session, records: &[Record], bills: &[Bill]) -> Cli
             Column::new(""),
             Column::new("STATE"),
         ]);
-        for row in &rows {
+        for row in report.bills.iter().map(|row| json!(row)) {
             let fields = [
                 "customer",
                 "net",
@@ -277,7 +271,7 @@ pub async fn print(session: &Session, records: &[Record], bills: &[Bill]) -> Cli
         write!(
             std::io::stdout(),
             "{}{}",
-            attention_in_words(&attention, LISTED, terminal),
+            attention_in_words(&report.attention, LISTED, terminal),
             table.render(terminal)
         )?;
     }
@@ -294,19 +288,15 @@ pub async fn print(session: &Session, records: &[Record], bills: &[Bill]) -> Cli
 ///
 /// # Errors
 /// A bill is held back.
-pub fn print_result(session: &Session, bills: &[Bill], directory: &Path) -> CliResult<()> {
-    let attention = concerns(bills);
-    let printed =
-        print_data(session, &attention, &Vec::from_iter(bills.iter().map(row))).and_then(|is_data| {
-            match is_data {
-                true => Ok(()),
-                false => Ok(write!(
-                    std::io::stdout(),
-                    "{}",
-                    attention_in_words(&attention, usize::MAX, Terminal::stdout())
-                )?),
-            }
-        });
+pub fn print_result(session: &Session, report: &MonthEnd, bills: &[Bill], directory: &Path) -> CliResult<()> {
+    let printed = print_data(session, report).and_then(|is_data| match is_data {
+        true => Ok(()),
+        false => Ok(write!(
+            std::io::stdout(),
+            "{}",
+            attention_in_words(&report.attention, usize::MAX, Terminal::stdout())
+        )?),
+    });
     session.note(&format!(
         "bills: {} issued now, {} before{}; they are in {}, with journal.csv",
         count(bills, Stage::Issued),

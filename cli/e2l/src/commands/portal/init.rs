@@ -1,0 +1,157 @@
+//! `e2l portal init`: founds the network of a provider alone, in the directories that the packages and images use.
+
+use crate::commands::network::cert::{IssueArgs, IssuedRole, issue_member};
+use crate::contracts::file::ContractFile;
+use crate::contracts::genesis::TermsOptions;
+use crate::error::{CliError, CliResult};
+use crate::output::shell_quote;
+use crate::say;
+use crate::settings::{Environment, Global, INSTALLED_DIR};
+use crate::values::peer_address::peer_address;
+use e2l_customers::CustomerFile;
+use e2l_devnet::{NetworkOptions, Profile, create};
+use e2l_portal::check_url;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
+use std::path::{Path, PathBuf};
+
+const ACTOR: &str = "provider";
+/// The portal's certificate lasts about as long as the peer's, so that both are renewed together.
+const DAYS: i64 = 770;
+
+/// Arguments of `e2l portal init`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct InitArgs {
+    /// Your company's name, as customers know it
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    name: String,
+    /// The address at which customers will reach the portal, such as https://billing.example.org
+    #[arg(long, value_name = "URL", value_parser = check_url, default_value = "http://127.0.0.1:7800")]
+    url: String,
+    /// The address at which other hosts' collectors reach the peer. The default serves this machine only
+    #[arg(long, value_name = "HOST:PORT", value_parser = peer_address, default_value = "127.0.0.1:7051")]
+    address: String,
+    /// It gets the directories peer, collector, portal and keys; it is left unchanged if it has a portal
+    #[arg(long, value_name = "DIR", default_value = INSTALLED_DIR)]
+    dir: PathBuf,
+}
+
+/// Runs `e2l portal init`.
+///
+/// # Errors
+/// A directory is in use, or cannot be written.
+pub fn run(args: &InitArgs) -> CliResult<()> {
+    let [keys, peer, collector, portal] =
+        ["keys", "peer", "collector", "portal"].map(|name| args.dir.join(name));
+    let settings = portal.join("portal.toml");
+    if settings.exists() {
+        say!(
+            "{} has a portal already. Its settings are in {}.",
+            args.dir.display(),
+            settings.display()
+        );
+        return Ok(());
+    }
+    for directory in [&keys, &peer, &collector, &portal] {
+        let made = fs::create_dir_all(&args.dir).and_then(|()| {
+            fs::DirBuilder::new()
+                .recursive(true)
+                .mode(0o700)
+                .create(directory)
+        });
+        let mut entries = made
+            .and_then(|()| fs::read_dir(directory))
+            .map_err(|error| CliError::file("use", directory, &error))?;
+        if entries.next().is_some() {
+            return Err(CliError::usage(
+                format!("{} is not empty", directory.display()),
+                "to add a portal to a network that exists, see docs/how-to/portal.md. Otherwise name another --dir",
+            ));
+        }
+    }
+    let terms = TermsOptions::new("event2ledger", ContractFile::of_genesis(&[])?);
+    let options = NetworkOptions {
+        actors: vec![ACTOR.to_owned()],
+        addresses: vec![args.address.clone()],
+        collectors: [(ACTOR.to_owned(), 1)].into(),
+        is_demo: false,
+    };
+    let network = create(&keys.join("network"), &terms.load()?, &options)?;
+    let home = network.actor_dir(ACTOR);
+    // The portal faces the internet, so it gets no administrator's key.
+    let finance = IssueArgs {
+        role: IssuedRole::Finance,
+        name: "portal".to_owned(),
+        days: DAYS,
+        out: home.join("portal"),
+        authority: None,
+    };
+    let global = Global {
+        network: Some(network.path().to_owned()),
+        ..Global::default()
+    };
+    issue_member(
+        &finance,
+        &global.resolve(&Environment {
+            variable: &|_| None,
+            directory: &args.dir,
+        })?,
+    )?;
+    CustomerFile::open(&finance.out.join(Profile::CUSTOMERS))?.set_portal_url(&args.url)?;
+
+    let text = format!(
+        "# docs/reference/portal.md lists all settings. Restart the portal after a change.\nname = {}\nurl = {}\n",
+        toml::Value::from(&*args.name),
+        toml::Value::from(&*args.url)
+    );
+    let finish = || {
+        for (from, to) in [("peer", &peer), ("collector-1", &collector), ("portal", &portal)] {
+            move_into(&home.join(from), to)?;
+        }
+        // It will have the mail server's password. It comes last, because it marks the directory as complete.
+        File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&settings)?
+            .write_all(text.as_bytes())?;
+        give_to_owner_of(&portal, &settings)
+    };
+    finish().map_err(|error| CliError::file("write", &args.dir, &error))?;
+    say!(
+        "The network is founded. The portal's settings are in {}.",
+        settings.display()
+    );
+    say!(
+        "Copy {} to offline storage: only it renews certificates.",
+        shell_quote(&keys)
+    );
+    say!("next: start e2l-peer, e2l-collector and `e2l portal`, each in its directory");
+    Ok(())
+}
+
+fn give_to_owner_of(directory: &Path, path: &Path) -> io::Result<()> {
+    let owner = directory.metadata()?;
+    chown(path, Some(owner.uid()), Some(owner.gid()))
+}
+
+/// Moves a directory's content into another, which may be on another file system, and gives it to that one's owner.
+fn move_into(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (source, target) = (entry.path(), to.join(entry.file_name()));
+        if source.is_dir() {
+            fs::create_dir(&target)?;
+            give_to_owner_of(to, &target)?;
+            move_into(&source, &target)?;
+        } else {
+            fs::copy(&source, &target)?;
+            File::open(&target)?.sync_all()?;
+            give_to_owner_of(to, &target)?;
+            fs::remove_file(&source)?;
+        }
+    }
+    File::open(to)?.sync_all()?;
+    fs::remove_dir(from)
+}

@@ -1,0 +1,170 @@
+// One bill: its lines with their runs, and what the customer can do about it.
+import { action, save } from "../../console/page/actions.js";
+import { folded, h, name, note, numbers, quote, table } from "../../console/page/draw.js";
+import { card, state } from "./overview.js";
+import { item, unit } from "./prices.js";
+import { request } from "./server.js";
+import { date, duration, groupName, moment, money, period, quantity, t, worded } from "./texts.js";
+
+/** @import { Context, Group, Summary } from "./server.js" */
+
+/** @typedef {{ name: string, quantity: string, since: number | null, until: number | null }} Run */
+/** @typedef {{ line?: number, reason?: string, text?: string }} Deed */
+
+/**
+ * @typedef {object} Line
+ * @property {string} name
+ * @property {string} per
+ * @property {string} [basis]
+ * @property {string} since
+ * @property {number} tariff_version
+ * @property {string} quantity
+ * @property {string} price
+ * @property {string} amount
+ * @property {string} [discount]
+ * @property {{ above: string, price: string, quantity: string }[]} [tiers]
+ */
+
+/**
+ * @typedef {object} Bill
+ * @property {Summary} summary
+ * @property {{ customer: string, currency: string, net: string, total: string, lines: Line[], services: { group: Group, amount: string }[],
+ *   corrections: { statement: number, line: number, name: string, amount: string }[], extras: { text: string, amount: string }[],
+ *   taxes: { name: string, percent: string, amount: string }[] }} statement
+ * @property {{ verdict: string, reasons: { code: string, text: string }[] }} verdict
+ * @property {Run[][]} runs
+ * @property {number[]} run_counts
+ * @property {Record<number, [string, string][]>} disputes
+ * @property {{ deed: Record<string, Deed>, time: number, tx_id: string }[]} said
+ * @property {{ text: string }[]} notes
+ */
+
+const MAX_TEXT_BYTES = 256;
+const RUNS_AT_ONCE = 200;
+// The page says these in its own places.
+const SAID_ELSEWHERE = ["issuer-only", "disputed", "added-charges"];
+
+/** @param {Bill} bill @param {number} number of the line */
+function runs(bill, number) {
+  const count = bill.run_counts[number - 1] ?? 0;
+  const box = h("div");
+  /** @param {number} shown */
+  function draw(shown) {
+    // The verifier may have added the rest since the last call.
+    const listed = bill.runs[number - 1].slice(0, shown);
+    box.replaceChildren(table([
+      [t("runs.container"), (/** @type {Run} */ run) => [name(run.name), h("small", {}, run.since ? moment(run.since) : t("runs.unsure"))]],
+      [t("runs.duration"), (/** @type {Run} */ run) => run.since && run.until && duration(run.until - run.since), "right"],
+      [t("runs.quantity"), (/** @type {Run} */ run) => quantity(run.quantity), "right"],
+    ], listed, ""));
+    const more = h("button", { type: "button", class: "plain", onclick: () => draw(shown + 5 * RUNS_AT_ONCE) }, t("runs.more"));
+    box.append(note(t("runs.shown", { shown: quantity(listed.length), count: quantity(count) }), " ", listed.length < count && more));
+  }
+  if (count > 0) draw(RUNS_AT_ONCE);
+  return box;
+}
+
+/** @param {Bill} bill @param {Context} context @param {string} path @param {string} method @param {object} [body] */
+async function send(bill, { reload }, path, method, body) {
+  await worded(request(`/bills/${bill.summary.number}${path}`, method, body));
+  await reload();
+}
+
+/** @param {Bill} bill @param {Context} context @param {number} line */
+function disputeForm(bill, context, line) {
+  const input = h("input", { placeholder: t("dispute.reason"), "aria-label": t("dispute.reason"), maxlength: MAX_TEXT_BYTES });
+  const button = action(t("dispute.send"), () => {
+    const reason = input.value.replace(/[\s\p{Cc}]+/gu, " ").trim().toWellFormed();
+    if (!reason || new TextEncoder().encode(reason).length > MAX_TEXT_BYTES) throw new Error(t(reason ? "dispute.long" : "dispute.empty"));
+    return send(bill, context, "/disputes", "POST", { line, reason });
+  });
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    button.click();
+  };
+  return h("form", { onsubmit }, input, button);
+}
+
+/** @param {Bill} bill @param {Context} context @param {number} line */
+function thread(bill, context, line) {
+  const [[, reason], ...answers] = bill.disputes[line];
+  return h("div", { class: "thread" },
+    h("p", {}, h("b", {}, t("dispute.you")), " ", quote(reason)),
+    answers.map(([, text]) => h("p", {}, h("b", {}, `${context.provider.name}:`), " ", quote(text))),
+    !answers.length && note(t("dispute.waiting")),
+    h("p", {}, action(t("dispute.withdraw"), () => send(bill, context, `/disputes/${line}`, "DELETE"), "plain")));
+}
+
+/** @param {Line} line @param {Bill["statement"]} statement */
+function lineDetails(line, { lines, currency }) {
+  /** @param {{ quantity: string, price: string }} part */
+  const times = (part) => Number(part.price)
+    ? `${quantity(part.quantity)} × ${t("plan.price", { price: money(part.price, currency), unit: unit(line) })}`
+    : t("bill.free", { quantity: quantity(part.quantity) });
+  return [
+    ...(line.tiers ?? [line]).map(times),
+    lines.some((other) => other.tariff_version !== line.tariff_version) && t("bill.from", { time: moment(line.since) }),
+    line.discount && t("plan.discount", { percent: quantity(line.discount) }),
+  ];
+}
+
+/** @param {Bill} bill @param {Context} context */
+function amounts(bill, context) {
+  const { statement, disputes, summary } = bill;
+  const { lines, corrections, extras, taxes, currency } = statement;
+  let count = 0;
+  /** @param {string} text @param {unknown[]} details @param {string} amount */
+  function row(text, details, amount) {
+    const number = (count += 1);
+    const isOpen = !["accepted", "cancelled"].includes(summary.state);
+    const title = [quote(text), disputes[number] && h("span", { class: "badge" }, t("state.disputed"))];
+    const head = item(title, details, money(amount, currency), "summary");
+    const line = h("details", { class: "line", id: `line-${number}`, open: number in disputes }, head);
+    const content = () => h("div", {}, disputes[number] && thread(bill, context, number), runs(bill, number), isOpen && !disputes[number] && disputeForm(bill, context, number));
+    if (line.open) line.append(content());
+    else line.addEventListener("toggle", () => line.append(content()), { once: true });
+    return line;
+  }
+  return [
+    lines.map((line) => row(line.name, lineDetails(line, statement), line.amount)),
+    corrections.map((one) => row(one.name, [t("bill.correction", { number: one.statement, line: one.line })], one.amount)),
+    extras.map((one) => row(one.text, [t("bill.extra", { provider: context.provider.name })], one.amount)),
+    taxes.length > 0 && item(t("bill.net"), [], money(statement.net, currency)),
+    taxes.map((tax) => row(t("bill.tax", { name: tax.name, percent: quantity(tax.percent) }), [], tax.amount)),
+    item(t("bill.total"), [], money(statement.total, currency), "div", { class: "item total" }),
+  ];
+}
+
+/** @param {Bill} bill @param {Context} context */
+function history({ said, summary, statement }, { provider }) {
+  const rows = said.map(({ deed, time, tx_id }) => {
+    const [[kind, { line = 0, reason, text }]] = Object.entries(deed);
+    const receipt = async () => save(await (await worded(request(`/bills/${summary.number}/receipts/${tx_id}`))).blob(), `receipt-${statement.customer}-${tx_id.slice(0, 12)}.json`);
+    const words = reason || text;
+    return item(t(`deed.${kind}`, { line, provider: provider.name }), [words && quote(words), moment(time)], action(t("receipt"), receipt, "plain"));
+  });
+  return card(t("history.title"), rows, note(t("history.note")));
+}
+
+/** @param {Bill} bill @param {Context} context */
+export function bill(bill, context) {
+  const { summary, statement, verdict, notes } = bill;
+  const reasons = verdict.reasons.filter(({ code }) => !SAID_ELSEWHERE.includes(code));
+  const download = async () => save(await (await worded(request(`/bills/${summary.number}/file`))).blob(), `${statement.customer}-${summary.number}.html`);
+  const accept = () => (confirm(t("bill.confirm", { total: money(summary.total, statement.currency) })) ? send(bill, context, "/accept", "POST") : Promise.resolve());
+  const mayAccept = ["issued", "answered"].includes(summary.state) && verdict.verdict !== "invalid";
+  return [
+    h("p", {}, h("a", { href: "#/" }, `‹ ${t("back")}`)),
+    h("h1", {}, t("bill.title", { number: summary.number }), " ", state(summary)),
+    h("div", { class: "subtitle" }, h("span", { class: "soft" }, period(summary.first, summary.last)), context.mark),
+    Object.entries(Object.groupBy(reasons, ({ code }) => code)).map(([code, all]) =>
+      h("div", { class: "notice bad", role: "alert" }, h("b", {}, t(`reason.${code}`)), all?.map(({ text }) => h("small", { lang: "en" }, quote(text))))),
+    h("section", { class: "card" },
+      numbers([[money(summary.total, statement.currency), summary.due && summary.state !== "cancelled" ? t("bill.due", { day: date(summary.due) }) : t("bill.issued", { day: date(summary.issued) })]]),
+      h("div", { class: "buttons" }, mayAccept && action(t("bill.accept"), accept, "primary"), action(t("bill.download"), download))),
+    card(t("bill.lines"), amounts(bill, context), note(t(mayAccept ? "bill.hint.dispute" : "bill.hint")),
+      folded(t("bill.notes"), () => notes.map(({ text }) => h("small", { lang: "en" }, quote(text))))),
+    statement.services.length > 0 && card(t("bill.services"), statement.services.map(({ group, amount }) => item(quote(groupName(group)), [], money(amount, statement.currency)))),
+    history(bill, context),
+  ];
+}

@@ -1,0 +1,145 @@
+// The account at a glance: costs, bills, budget, what runs, and prices.
+import { action } from "../../console/page/actions.js";
+import { bars } from "../../console/page/chart.js";
+import { folded, h, name, note, numbers, quote } from "../../console/page/draw.js";
+import { item, plan } from "./prices.js";
+import { request } from "./server.js";
+import { date, groupName, moment, money, period, quantity, smallMoney, t, worded } from "./texts.js";
+
+/** @import { Context, Group, Summary, Sums } from "./server.js" */
+
+/**
+ * @typedef {object} Overview
+ * @property {{ currency: string, now: number, month: string, unbilled_since: string, unbilled: Sums, month_so_far: Sums,
+ *   forecast: Sums, services: { group: Group, amount: string }[] }} cost
+ * @property {string} zone
+ * @property {[string, [Group, string][]][]} days
+ * @property {{ name: string, since: number, confirmed: number, per_hour: string }[]} running
+ * @property {number} running_count
+ * @property {string} per_hour
+ * @property {import("./prices.js").Prices[]} prices
+ * @property {string | null} until
+ * @property {{ text: string, amount: string }[]} charges
+ * @property {Summary[]} bills
+ */
+
+const HOUR = 3_600_000;
+// A longer list is folded after so many rows.
+const UNFOLDED = 6;
+
+/** @param {string} title @param {unknown[]} content */
+export const card = (title, ...content) => h("section", { class: "card" }, h("h2", {}, title), content);
+/** @param {Summary} bill */
+export const state = (bill) => h("span", { class: `state ${bill.state}` }, t(`state.${bill.state}`));
+/** @param {unknown[]} rows */
+const list = (rows) => (rows.length <= UNFOLDED + 1 ? rows : [rows.slice(0, UNFOLDED), folded(t("more", { count: rows.length - UNFOLDED }), () => rows.slice(UNFOLDED))]);
+
+/** @param {Overview} answer */
+function chart({ cost, days, zone }) {
+  /** @param {[Group, string][]} parts */
+  const sum = (parts) => parts.reduce((sum, [, amount]) => sum + Number(amount), 0);
+  const series = cost.services.map(({ group }) => ({
+    label: name(groupName(group)),
+    values: days.map(([, parts]) => sum(parts.filter(([own]) => JSON.stringify(own) === JSON.stringify(group)))),
+  }));
+  return bars({
+    title: t("cost.daily"), zone, series, others: t("group.others"),
+    days: days.map(([day]) => day),
+    totals: days.map(([, parts]) => sum(parts)),
+    format: (/** @type {number} */ amount) => smallMoney(amount, cost.currency),
+    label: (/** @type {string} */ day) => date(day, { day: "numeric", month: "short" }),
+  });
+}
+
+/** @param {Overview} answer */
+function costs(answer) {
+  const { currency, month, unbilled, unbilled_since, month_so_far: soFar, forecast, services, now } = answer.cost;
+  const title = date(`${month}-01`, { month: "long", year: "numeric" });
+  const isTaxed = Number(forecast.tax) !== 0;
+  return card(title,
+    numbers([
+      [money(unbilled.total, currency), t("cost.owed", { day: date(unbilled_since) })],
+      [money(forecast.total, currency), t("cost.forecast", { month: title })],
+    ]),
+    chart(answer),
+    list(services.map(({ group, amount }) => item(quote(groupName(group)), [], money(amount, currency)))),
+    isTaxed && item(t("cost.tax"), [], money(soFar.tax, currency)),
+    item(t("cost.month", { month: title }), [], money(soFar.total, currency), "div", { class: "item total" }),
+    answer.charges.map(({ text, amount }) => item(quote(text), [t("cost.charge")], money(amount, currency))),
+    note(isTaxed && `${t("cost.with_tax")} `, t("cost.note", { time: moment(now) })));
+}
+
+/** @param {Overview} answer @param {Context} context */
+function bills({ bills, cost }, { backedUp }) {
+  const rows = bills.filter((bill) => bill.height <= backedUp).map((bill) =>
+    item([t("bill.title", { number: bill.number }), " ", state(bill)], [period(bill.first, bill.last)],
+      [money(bill.total, cost.currency), "\u00a0›"], "a", { href: `#/bills/${bill.number}` }));
+  return card(t("bills.title"), rows.length ? list(rows) : note(t("bills.none")));
+}
+
+/** @param {Overview} answer */
+function running({ running, running_count: count, per_hour, cost: { currency, now } }) {
+  /** @param {string} amount */
+  const hourly = (amount) => t("plan.price", { price: smallMoney(amount, currency), unit: t("unit.hour") });
+  const rows = running.map((one) => item(quote(one.name), [
+    t("running.since", { time: moment(one.since) }),
+    now - one.confirmed > HOUR && t("running.confirmed", { time: moment(one.confirmed) }),
+  ], hourly(one.per_hour)));
+  return card(t("running.title"), count === 0 ? note(t("running.none")) : [
+    list(rows),
+    item(t("running.all", { count: quantity(count) }), [], hourly(per_hour), "div", { class: "item total" }),
+    note(t("running.note")),
+  ]);
+}
+
+/**
+ * Reads an amount as people type it, with a point or a comma. Three digits after one could be thousands, so that is refused.
+ * @param {string} text
+ */
+function amountOf(text) {
+  const [, whole, fraction] = text.replace(/\s/g, "").match(/^(\d{1,12})(?:[.,](\d{1,2}))?$/) ?? [];
+  if (!whole || Number(whole) + Number(fraction ?? 0) === 0) throw new Error(t("budget.malformed"));
+  return `${Number(whole)}.${(fraction ?? "").padEnd(2, "0")}`;
+}
+
+/** @param {Overview} answer @param {Context} context */
+function budget({ cost: { currency, month_so_far: soFar, forecast } }, { holder, reload }) {
+  const limit = holder.preferences.budget;
+  const value = limit?.replace(".", t("mail.decimal_separator"));
+  const input = h("input", { class: "amount", inputmode: "decimal", value, placeholder: currency, "aria-label": t("budget.title") });
+  /** @param {string | null} budget */
+  async function keep(budget) {
+    holder.preferences = await (await worded(request("/preferences", "PUT", { ...holder.preferences, budget }))).json();
+    await reload();
+  }
+  const button = action(t("budget.save"), () => keep(amountOf(input.value)));
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    button.click();
+  };
+  return card(t("budget.title"),
+    limit && [
+      h("meter", { value: soFar.total, max: limit, low: 0.8 * Number(limit), high: 0.999 * Number(limit), optimum: 0 }),
+      h("p", {}, t("budget.used", { cost: money(soFar.total, currency), budget: money(limit, currency) })),
+      Number(forecast.total) > Number(limit) && h("p", { class: "warn" }, t("budget.exceeded", { forecast: money(forecast.total, currency) })),
+    ],
+    h("form", { onsubmit }, input, button, limit && action(t("budget.remove"), () => keep(null), "plain")),
+    note(holder.email ? t("budget.mail", { email: holder.email }) : t("budget.no_mail")));
+}
+
+/** @param {Overview} answer @param {Context} context */
+export function overview(answer, context) {
+  const { holder, mark } = context;
+  const coming = answer.prices.find((prices, place) => prices.is_coming && place > 0);
+  return [
+    h("h1", {}, quote(holder.name || holder.customer)),
+    h("div", { class: "subtitle" }, h("span", { class: "soft" }, t("account", { customer: holder.customer })), mark),
+    coming && h("p", { class: "notice" }, t("notice.prices", { day: date(coming.from) })),
+    answer.until && h("p", { class: "notice" }, t("notice.end", { day: date(answer.until) })),
+    costs(answer),
+    bills(answer, context),
+    running(answer),
+    budget(answer, context),
+    answer.prices.map((prices, place) => plan(prices, answer.prices[place - 1], answer.cost.currency)),
+  ];
+}

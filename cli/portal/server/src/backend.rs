@@ -1,0 +1,205 @@
+//! The interface through which the portal reaches the ledger.
+
+use crate::problem::Result;
+use e2l_billing::Accounts;
+use e2l_billing::contract::Extra;
+use e2l_customers::{CustomerFile, Edit, Request};
+use e2l_ledger::{Digest, GenesisFile};
+use e2l_query::{AccountAnswer, AccountCost, AccountQuestion, Time};
+use e2l_reader::proof_file::ProofFile;
+use serde::Serialize;
+use std::path::Path;
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+/// A change of accounts, as `e2l customer` makes it.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "the fields are the commands' arguments")]
+pub enum Change {
+    /// `is_repeated` accepts an account that has exactly this already.
+    Add {
+        handle: String,
+        request: Request,
+        is_repeated: bool,
+    },
+    /// Without handles, all accounts change.
+    Change {
+        handles: Vec<String>,
+        request: Request,
+    },
+    Import {
+        csv: Vec<u8>,
+        dry_run: bool,
+    },
+    /// The day may be `never`.
+    End {
+        handle: String,
+        day: String,
+    },
+    Erase {
+        handle: String,
+    },
+}
+
+/// The result of a [`Change`].
+#[derive(Debug)]
+pub struct Changed {
+    /// What has changed.
+    pub edits: Vec<Edit>,
+    /// What a person should know.
+    pub warnings: Vec<String>,
+}
+
+/// A message about a bill, as `e2l statement` sends it.
+#[derive(Debug, Clone)]
+#[expect(missing_docs, reason = "the fields are the commands' arguments")]
+pub enum Reply {
+    /// The customer has seen the bill, so only what speaks against it refuses this.
+    Accept,
+    Cancel,
+    Dispute {
+        line: u32,
+        reason: String,
+    },
+    Answer {
+        line: u32,
+        text: String,
+    },
+    Withdraw {
+        line: u32,
+    },
+}
+
+/// What makes a transaction's id. Sent again with the same origin, a message is on the ledger once.
+#[derive(Debug, Clone, Copy)]
+pub struct Origin {
+    /// The request's nonce.
+    pub nonce: [u8; 16],
+    /// The height at which it was first signed.
+    pub height: u64,
+}
+
+/// The proofs of an answer. Its JSON is the text, or the reason why there is none.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Proofs {
+    /// The packed proofs.
+    Packed(String),
+    /// They have other customers' data.
+    NotPrivate,
+    /// They are too large for a browser.
+    TooLarge,
+}
+
+/// An answer, with the proofs from which a browser computes it again.
+#[derive(Debug, Serialize)]
+pub struct ProvenAnswer {
+    /// The answer.
+    pub answer: AccountAnswer,
+    /// Its proofs.
+    pub proofs: Proofs,
+}
+
+/// A bill with its proofs.
+#[derive(Debug)]
+pub struct BillFile {
+    /// The file.
+    pub html: String,
+    /// Whether it has nothing of other customers.
+    pub is_private: bool,
+}
+
+/// The review of a month-end, or its result.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MonthEnd {
+    /// What needs a person.
+    pub attention: Vec<Attention>,
+    /// Each customer's bill.
+    pub bills: Vec<MonthEndBill>,
+}
+
+/// Something that needs a person.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Attention {
+    /// A few words for its kind, such as `unconfirmed runs`.
+    pub kind: &'static str,
+    /// The customer or the owner that it is about.
+    pub subject: String,
+    /// What it is.
+    pub text: String,
+    /// Its worth before tax.
+    pub worth: Option<String>,
+    /// The currency of that amount.
+    pub currency: String,
+    /// What to do, if it holds a bill back.
+    pub next: Option<String>,
+}
+
+/// One customer's bill of a month-end, beside the bill before it.
+#[derive(Debug, Serialize, ToSchema)]
+#[expect(missing_docs, reason = "the names say it")]
+pub struct MonthEndBill {
+    pub customer: String,
+    /// The bill's full name, `ISSUER/CUSTOMER/NUMBER`.
+    pub statement: Option<String>,
+    /// `ready`, `held` or `issued`.
+    pub state: &'static str,
+    pub currency: String,
+    pub net: Option<String>,
+    pub tax: Option<String>,
+    pub total: Option<String>,
+    pub last_net: Option<String>,
+    pub last_tax: Option<String>,
+    pub last_total: Option<String>,
+    /// Why it is held.
+    pub reasons: Vec<String>,
+}
+
+/// The portal's access to the ledger. `e2l` implements it with its commands, so that the API and the command line follow
+/// the same rules. The methods that return a [`Result`] block, and their errors may name any customer.
+pub trait Backend: Send + Sync + 'static {
+    /// Returns the network's genesis.
+    fn genesis(&self) -> &GenesisFile;
+
+    /// Returns the system time in nanoseconds since the Unix epoch.
+    fn now(&self) -> i64;
+
+    /// Returns when the portal's certificate for the ledger ends, in seconds since the Unix epoch.
+    fn certificate_ends(&self) -> i64;
+
+    /// Opens the customers' file.
+    fn file(&self) -> Result<CustomerFile>;
+
+    /// Returns the provider's current plans and accounts. While they do not change, it returns the same value.
+    fn accounts(&self) -> Result<Arc<Accounts>>;
+
+    /// Returns the height of the newest final block.
+    fn height(&self) -> Result<u64>;
+
+    /// Returns what an account costs.
+    fn cost(&self, handle: &str, now: Time) -> Result<AccountCost>;
+
+    /// Answers a customer's question.
+    fn answer(&self, question: &AccountQuestion) -> Result<ProvenAnswer>;
+
+    /// Writes a bill.
+    fn bill(&self, handle: &str, number: u32) -> Result<BillFile>;
+
+    /// Returns the proof that a transaction is on the ledger.
+    fn receipt(&self, transaction: &Digest) -> Result<ProofFile>;
+
+    /// Changes accounts.
+    fn change(&self, change: Change) -> Result<Changed>;
+
+    /// Notes a charge or a credit for an account's next bill.
+    fn charge(&self, handle: &str, charge: Extra, origin: Origin) -> Result<()>;
+
+    /// Sends a message about a bill.
+    fn reply(&self, handle: &str, number: u32, reply: Reply) -> Result<()>;
+
+    /// Reviews the end of a month such as `2026-12`. With a directory, it issues the bills and writes them there.
+    fn month_end(&self, month: &str, directory: Option<&Path>) -> Result<MonthEnd>;
+
+    /// Writes a backup of the ledger and the customers' file into a new directory. Returns its height.
+    fn back_up(&self, directory: &Path) -> Result<u64>;
+}

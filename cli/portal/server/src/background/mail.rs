@@ -1,0 +1,235 @@
+//! Writes the mails to customers, and sends them by SMTP.
+
+use super::courier::Failure;
+use crate::bills::file_name;
+use crate::problem::{Code, Problem};
+use crate::settings::{MailSettings, MailTls, Settings, is_loopback};
+use crate::state::Shared;
+use crate::texts::Language;
+use e2l_customers::{Customer, Delivery, Link, Notice};
+use lettre::message::header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue};
+use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::extension::ClientId;
+use lettre::{Message, SmtpTransport, Transport};
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// A larger bill is only linked. Many servers refuse mails above 10 MB, and the encoding adds a third.
+const MAX_ATTACHMENT_BYTES: usize = 7_000_000;
+/// The port on which SMTP begins with TLS.
+const IMPLICIT_TLS_PORT: u16 = 465;
+
+pub struct Mailer {
+    from: Mailbox,
+    transport: SmtpTransport,
+}
+
+impl Mailer {
+    /// Returns `None` if the settings name no server.
+    pub fn of(Settings { mail, name, .. }: &Settings) -> Result<Option<Self>, String> {
+        if *mail == MailSettings::default() {
+            return Ok(None);
+        }
+        let mut from: Mailbox = mail
+            .from
+            .parse()
+            .map_err(|_| "`mail.from`: write an address, such as billing@example.org")?;
+        from.name.get_or_insert_with(|| name.clone());
+        let server = mail
+            .server
+            .rsplit_once(':')
+            .and_then(|(host, port)| Some((host, port.parse().ok()?)));
+        let (host, port) = server.ok_or("`mail.server`: write HOST:PORT, such as smtp.example.org:587")?;
+        let usual = if port == IMPLICIT_TLS_PORT {
+            MailTls::Implicit
+        } else {
+            MailTls::Starttls
+        };
+        let builder = match mail.tls.unwrap_or(usual) {
+            MailTls::Starttls => SmtpTransport::starttls_relay(host),
+            MailTls::Implicit => SmtpTransport::relay(host),
+            MailTls::None if is_loopback(host) => Ok(SmtpTransport::builder_dangerous(host)),
+            MailTls::None => {
+                return Err("`mail.tls`: only a server on localhost may have \"none\"".to_owned());
+            }
+        };
+        let builder = builder
+            .map_err(|error| format!("`mail.server`: {error}"))?
+            .port(port)
+            .timeout(Some(TIMEOUT));
+        let builder = builder.hello_name(ClientId::Domain(from.email.domain().to_owned()));
+        let builder = match (mail.user.clone(), mail.password.clone()) {
+            (Some(user), Some(password)) => builder.credentials(Credentials::new(user, password)),
+            (None, None) => builder,
+            _ => return Err("`mail`: give both `user` and `password`, or neither".to_owned()),
+        };
+        Ok(Some(Self {
+            from,
+            transport: builder.build(),
+        }))
+    }
+}
+
+/// What a mail says.
+struct Content {
+    /// The start of its texts' keys.
+    key: &'static str,
+    values: Vec<(&'static str, String)>,
+    /// The view that its link opens.
+    view: String,
+    attachment: Option<(String, String)>,
+}
+
+/// Returns `None` if there is no longer anything to say.
+fn content(
+    portal: &Shared,
+    Delivery { handle, notice, .. }: &Delivery,
+    language: Language,
+) -> Result<Option<Content>, Problem> {
+    let of_bill = |key, bill: u32, mut values: Vec<_>, attachment| {
+        values.push(("number", bill.to_string()));
+        Content {
+            key,
+            values,
+            view: format!("/bills/{bill}"),
+            attachment,
+        }
+    };
+    Ok(match notice {
+        Notice::Issued {
+            bill,
+            total,
+            currency,
+        } => {
+            let (_, summary) = portal.released(handle, *bill)?;
+            if summary.state == "cancelled" {
+                return Ok(None);
+            }
+            let file =
+                Some(portal.bill_file(handle, *bill)?).filter(|html| html.len() <= MAX_ATTACHMENT_BYTES);
+            let due = summary
+                .dates
+                .due
+                .map(|day| language.text("mail.bill.due", &[("day", &language.day(&day))]));
+            let values = vec![
+                ("total", language.money(total, currency)),
+                ("first", language.day(&summary.dates.first)),
+                ("last", language.day(&summary.dates.last)),
+                ("due", due.unwrap_or_default()),
+                (
+                    "attached",
+                    file.iter()
+                        .map(|_| language.text("mail.bill.attached", &[]))
+                        .collect(),
+                ),
+            ];
+            Some(of_bill(
+                "mail.bill",
+                *bill,
+                values,
+                file.map(|html| (file_name(handle, *bill), html)),
+            ))
+        }
+        Notice::Answered { bill, line } => Some(of_bill(
+            "mail.answer",
+            *bill,
+            vec![("line", line.to_string())],
+            None,
+        )),
+        Notice::Budget {
+            percent,
+            budget,
+            cost,
+            currency,
+            ..
+        } => Some(Content {
+            key: "mail.budget",
+            values: vec![
+                ("percent", percent.to_string()),
+                ("budget", language.money(budget, currency)),
+                ("cost", language.money(cost, currency)),
+            ],
+            view: String::new(),
+            attachment: None,
+        }),
+        Notice::Disputed { .. } => None,
+    })
+}
+
+fn message(portal: &Shared, from: &Mailbox, delivery: &Delivery) -> Result<Option<Message>, Problem> {
+    let (handle, now) = (&delivery.handle, portal.backend.now());
+    let record = portal.record(handle)?;
+    let details = Customer::of(&record, &portal.file.lock(), now)?.details;
+    let address = details.email.parse().map_err(|_| {
+        let next = format!("give it one with `e2l customer change {handle} --email ADDRESS`");
+        Problem::new(Code::Refused, "the customer has no valid mail address", &next)
+    })?;
+    let language = portal
+        .preferences(handle)?
+        .language
+        .unwrap_or(portal.settings.language);
+    let Some(Content {
+        key,
+        mut values,
+        view,
+        attachment,
+    }) = content(portal, delivery, language)?
+    else {
+        return Ok(None);
+    };
+    let (link, url) = portal
+        .file
+        .lock()
+        .add_link(&portal.url, handle, now, Link::DAYS)?;
+    values.extend([
+        ("provider", portal.settings.name.clone()),
+        ("link", url + &view),
+        ("expires", language.day(&record.day(link.expires))),
+    ]);
+    let values = Vec::from_iter(values.iter().map(|(name, value)| (*name, value.as_str())));
+    let text = |part| language.text(&format!("{key}.{part}"), &values);
+    let body = SinglePart::plain(text("body") + &language.text("mail.closing", &values));
+    let builder = Message::builder()
+        .from(from.clone())
+        .to(Mailbox::new(
+            Some(details.name).filter(|name| !name.is_empty()),
+            address,
+        ))
+        .subject(text("subject"))
+        .message_id(Some(format!("<{}@{}>", delivery.id, from.email.domain())))
+        .raw_header(HeaderValue::new(
+            HeaderName::new_from_ascii_str("Auto-Submitted"),
+            "auto-generated".to_owned(),
+        ));
+    let built = match attachment {
+        None => builder.singlepart(body),
+        Some((name, html)) => {
+            // Any other encoding lets servers change the line ends, and the bill would no longer verify.
+            let file = Body::new_with_encoding(html.into_bytes(), ContentTransferEncoding::Base64)
+                .unwrap_or_else(Body::new);
+            builder.multipart(
+                MultiPart::mixed()
+                    .singlepart(body)
+                    .singlepart(Attachment::new(name).body(file, ContentType::TEXT_HTML)),
+            )
+        }
+    };
+    built
+        .map(Some)
+        .map_err(|error| Problem::new(Code::Refused, error, "correct the customer's name and address"))
+}
+
+/// Sends a mail. It blocks.
+pub fn send(portal: &Shared, delivery: &Delivery) -> Result<(), Failure> {
+    if let Some(Mailer { from, transport }) = &portal.background.mailer
+        && let Some(message) = message(portal, from, delivery)?
+    {
+        transport.send(&message).map_err(|error| Failure {
+            // 55x refuses this recipient or this mail. Anything else, such as a wrong password, concerns all.
+            is_of_channel: error.status().is_none_or(|code| u16::from(code) / 10 != 55),
+            error: error.to_string(),
+        })?;
+    }
+    Ok(())
+}

@@ -1,0 +1,110 @@
+//! What the provider is told of the portal's own work: status, health and metrics.
+
+use super::Background;
+use crate::problem::Problem;
+use crate::state::Shared;
+use e2l_daemon::{Metrics, Monitored};
+use e2l_reader::rfc3339;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// How the portal's own work goes.
+#[derive(Debug, Clone, Default, Serialize, ToSchema)]
+pub struct Status {
+    /// Why the ledger or the customers' file cannot be read.
+    pub ledger_error: Option<String>,
+    /// Why the last backup has failed. Until one works, new bills do not leave the portal.
+    pub backup_error: Option<String>,
+    /// Why the last automatic month-end has failed, or has held bills back.
+    pub month_end_error: Option<String>,
+    /// When the newest backup was taken.
+    #[schema(format = DateTime)]
+    last_backup: Option<String>,
+    /// How many customers lack a bill two days after `month_end_day`, or without that setting after the 7th.
+    pub overdue_customers: usize,
+    /// How many mails and webhooks wait.
+    pub waiting_deliveries: u32,
+    /// How many of those have failed.
+    pub failing_deliveries: u32,
+}
+
+impl Background {
+    pub fn status(&self) -> Status {
+        Status {
+            last_backup: self.backups.newest().map(|backup| rfc3339(backup.time)),
+            ..self.status.lock().clone()
+        }
+    }
+
+    /// Notes whether a part of the work fails, and logs each new failure.
+    pub(super) fn report(&self, part: fn(&mut Status) -> &mut Option<String>, failure: Option<Problem>) {
+        let (mut status, failure) = (self.status.lock(), failure.map(|problem| problem.to_string()));
+        if let Some(new) = failure.as_ref().filter(|_| *part(&mut status) != failure) {
+            tracing::error!("{new}");
+        }
+        *part(&mut status) = failure;
+    }
+}
+
+impl Monitored for Shared {
+    fn metrics(&self) -> Result<String, String> {
+        let (mut metrics, status) = (Metrics::new("e2l_portal"), self.background.status());
+        let backup = self.background.backups.newest().map_or(0, |backup| backup.time);
+        metrics.gauge(
+            "healthy",
+            "1 if /healthz answers 200.",
+            self.health().is_ok().into(),
+        );
+        metrics.gauge(
+            "backup_timestamp_seconds",
+            "When the newest backup was taken.",
+            backup as f64 / 1e9,
+        );
+        metrics.gauge(
+            "overdue_customers",
+            "Customers whose bill is overdue.",
+            status.overdue_customers as f64,
+        );
+        metrics.gauge(
+            "waiting_deliveries",
+            "Mails and webhooks that wait.",
+            status.waiting_deliveries.into(),
+        );
+        metrics.gauge(
+            "failing_deliveries",
+            "Those of them that have failed.",
+            status.failing_deliveries.into(),
+        );
+        metrics.gauge(
+            "certificate_expiry_timestamp_seconds",
+            "When its certificate for the ledger ends.",
+            self.backend.certificate_ends() as f64,
+        );
+        metrics.text()
+    }
+
+    fn health(&self) -> Result<(), String> {
+        let status = self.background.status();
+        status.ledger_error.or(status.backup_error).map_or(Ok(()), Err)
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let status = self.background.status();
+        let counts = [
+            (
+                status.overdue_customers,
+                "customers whose bill is overdue: see `e2l statement draft --all`",
+            ),
+            (
+                status.failing_deliveries as usize,
+                "mails and webhooks that fail: see `e2l portal outbox`",
+            ),
+        ];
+        Vec::from_iter(
+            counts
+                .iter()
+                .filter(|(count, _)| *count > 0)
+                .map(|(count, what)| format!("{count} {what}")),
+        )
+    }
+}

@@ -1,0 +1,100 @@
+//! What the page, the API and the mails do with a bill. All of it blocks.
+
+use crate::backend::Reply;
+use crate::problem::{Code, Problem, Result};
+use crate::state::Shared;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use e2l_billing::Record;
+use e2l_billing::contract::is_text;
+use e2l_query::BillSummary;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+/// A customer's objection to one line of a bill.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewDispute {
+    /// The line's number.
+    #[schema(minimum = 1, maximum = 100_000)]
+    pub line: u32,
+    /// One line of at most 256 bytes. It stays off the ledger.
+    #[schema(min_length = 1, max_length = 256)]
+    pub reason: String,
+}
+
+impl From<NewDispute> for Reply {
+    fn from(NewDispute { line, reason }: NewDispute) -> Self {
+        Self::Dispute { line, reason }
+    }
+}
+
+/// Returns the name of a bill's file, as the month-end writes it.
+pub fn file_name(handle: &str, number: u32) -> String {
+    format!("{handle}-{number}.html")
+}
+
+pub fn summary(record: &Record, number: u32) -> Result<BillSummary> {
+    BillSummary::of(record, number).ok_or_else(|| Problem::not_found("bill"))
+}
+
+impl Shared {
+    pub(crate) fn bill(&self, handle: &str, number: u32) -> Result<(Record, BillSummary)> {
+        let record = self.record(handle)?;
+        let summary = summary(&record, number)?;
+        Ok((record, summary))
+    }
+
+    /// Like [`bill`](Self::bill), for one that leaves the portal. A restore must not lose it, so a backup must have it.
+    pub(crate) fn released(&self, handle: &str, number: u32) -> Result<(Record, BillSummary)> {
+        let (record, summary) = self.bill(handle, number)?;
+        if summary.height > self.background.backed_up() {
+            self.background.look_now();
+            return Err(Problem::new(
+                Code::NotBackedUp,
+                "this bill is in no backup yet",
+                "ask again in a minute",
+            ));
+        }
+        Ok((record, summary))
+    }
+
+    /// Writes a bill for its customer.
+    pub(crate) fn bill_file(&self, handle: &str, number: u32) -> Result<String> {
+        self.released(handle, number)?;
+        let file = self.backend.bill(handle, number)?;
+        match file.is_private {
+            true => Ok(file.html),
+            false => Err(Problem::new(
+                Code::NotPrivate,
+                "this bill's proofs show other customers' containers",
+                "print it from the bills' directory, and send that",
+            )),
+        }
+    }
+
+    pub(crate) fn download(&self, handle: &str, number: u32) -> Result<Response> {
+        let disposition = format!("attachment; filename=\"{}\"", file_name(handle, number));
+        let headers = [
+            (CONTENT_TYPE, "text/html; charset=utf-8"),
+            (CONTENT_DISPOSITION, &disposition),
+        ];
+        Ok((headers, self.bill_file(handle, number)?).into_response())
+    }
+
+    pub(crate) fn reply(&self, handle: &str, number: u32, reply: Reply) -> Result<()> {
+        self.bill(handle, number)?;
+        if let Reply::Dispute { reason: text, .. } | Reply::Answer { text, .. } = &reply
+            && !is_text(text)
+        {
+            return Err(Problem::new(
+                Code::Refused,
+                "a text is one line of 1 to 256 bytes",
+                "shorten it",
+            ));
+        }
+        let sent = self.backend.reply(handle, number, reply);
+        self.changed(Some(handle));
+        sent
+    }
+}

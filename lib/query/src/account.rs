@@ -1,0 +1,347 @@
+//! Answers what one account's customer asks. These questions read what a bill reads, and so nothing of other customers.
+
+use crate::error::{QueryError, QueryResult};
+use crate::json::Time;
+use crate::reader::Reader;
+use crate::statement::RecomputedStatement;
+use e2l_billing::contract::{Extra, Rate, Rounding, Tax};
+use e2l_billing::{
+    CostGroup, Dates, Present, Record, Recordings, Salted, ServiceAmount, State, Sums, TariffName, Terms,
+    exact, fixed, round, unpack_proofs,
+};
+use e2l_ledger::proof::Anchor;
+use e2l_reader::{Source, Unproven, Verifier};
+use e2l_usage::{DAY, Interval};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// At most so many running containers are listed.
+const RUNNING_LISTED: usize = 200;
+/// The decimals of a price for an hour.
+const HOURLY_DECIMALS: u8 = 6;
+
+/// A question about one account. In JSON, the field `ask` names the variant.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(tag = "ask", rename_all = "kebab-case", deny_unknown_fields)]
+pub enum AccountQuestion {
+    /// Its costs, containers, prices and bills.
+    Overview {
+        /// The account, as `ISSUER/HANDLE`.
+        account: String,
+        /// The current time, in whole milliseconds.
+        now: Time,
+    },
+    /// One of its statements, recomputed.
+    Bill {
+        /// The account, as `ISSUER/HANDLE`.
+        account: String,
+        /// The statement's number.
+        number: u32,
+        /// How many runs to list for each line.
+        runs: usize,
+        /// The texts of its disputes, of which the ledger has only digests.
+        texts: Vec<Salted<String>>,
+    },
+}
+
+/// The answer to an [`AccountQuestion`]. In JSON it is the variant's content alone.
+#[derive(Debug, Clone, Serialize)]
+#[serde(untagged)]
+pub enum AccountAnswer {
+    /// Answers [`AccountQuestion::Overview`].
+    Overview(Box<Overview>),
+    /// Answers [`AccountQuestion::Bill`].
+    Bill(Box<AccountBill>),
+}
+
+/// What an account costs. Amounts are decimal numbers, and leave out corrections of earlier bills.
+#[derive(Debug, Clone, Serialize)]
+pub struct AccountCost {
+    /// The currency of all amounts.
+    pub currency: String,
+    /// The time up to which usage counts. A running container counts up to its last sign of life.
+    pub now: Time,
+    /// The month of that time, such as `2026-12`.
+    pub month: String,
+    /// The first day that no bill has.
+    pub unbilled_since: String,
+    /// The usage since then, with the charges and credits that wait for the next bill.
+    pub unbilled: Sums,
+    /// The month's usage so far.
+    pub month_so_far: Sums,
+    /// What the month will come to.
+    pub forecast: Sums,
+    /// The month's usage so far by service, before tax.
+    pub services: Vec<ServiceAmount>,
+}
+
+/// An account at a glance.
+#[derive(Debug, Clone, Serialize)]
+pub struct Overview {
+    /// What it costs.
+    pub cost: AccountCost,
+    /// The time zone that days are counted in.
+    pub zone: String,
+    /// Each day of the month, with each service's cost before tax.
+    pub days: Vec<(String, Vec<(CostGroup, String)>)>,
+    /// The dearest containers that run now.
+    pub running: Vec<HourlyCost>,
+    /// How many run now.
+    pub running_count: usize,
+    /// What all of them cost an hour, before tax, free units and tiers.
+    pub per_hour: String,
+    /// The prices that apply now, and then those that are announced.
+    pub prices: Vec<Prices>,
+    /// The first day that is no longer billed, if the account ends.
+    pub until: Option<String>,
+    /// The charges and credits that wait for the next bill.
+    pub charges: Vec<Extra>,
+    /// Its bills, the newest first.
+    pub bills: Vec<BillSummary>,
+}
+
+/// A container that runs now.
+#[derive(Debug, Clone, Serialize)]
+pub struct HourlyCost {
+    /// Its name.
+    pub name: String,
+    /// When its run began.
+    pub since: Time,
+    /// Its last sign of life.
+    pub confirmed: Time,
+    /// What it costs an hour.
+    pub per_hour: String,
+}
+
+/// An account's prices from a day on.
+#[derive(Debug, Clone, Serialize)]
+pub struct Prices {
+    /// The first day.
+    pub from: String,
+    /// Whether that day is still to come.
+    pub is_coming: bool,
+    /// The plan's name.
+    pub plan: String,
+    /// The percentage by which the plan's prices were lowered.
+    pub discount: Option<String>,
+    /// The lines, with the lowered prices.
+    pub lines: Vec<Rate>,
+    /// The taxes.
+    pub taxes: Vec<Tax>,
+}
+
+/// An account's bill as its issuer has signed it.
+#[derive(Debug, Clone, Serialize)]
+pub struct BillSummary {
+    /// The statement's number.
+    pub number: u32,
+    /// Its days.
+    #[serde(flatten)]
+    pub dates: Dates,
+    /// Its sums.
+    #[serde(flatten)]
+    pub sums: Sums,
+    /// `issued`, `disputed`, `answered`, `accepted` or `cancelled`.
+    pub state: &'static str,
+    /// The height of the block that has issued it.
+    pub height: u64,
+}
+
+/// An account's bill as the ledger yields it.
+#[derive(Debug, Clone, Serialize)]
+pub struct AccountBill {
+    /// What its issuer has signed.
+    pub summary: Option<BillSummary>,
+    /// How many runs each line has, including those that are not listed.
+    pub run_counts: Vec<usize>,
+    /// The statement. A dispute's text is empty if the question lacks it.
+    #[serde(flatten)]
+    pub recomputed: RecomputedStatement,
+}
+
+impl BillSummary {
+    /// Returns an account's statement `number`; `None` if there is none, or this release cannot compute it.
+    pub fn of(record: &Record, number: u32) -> Option<Self> {
+        let (issued, message) = record.issued(number)?;
+        Some(Self {
+            number,
+            dates: record.dates(number)?,
+            sums: Sums::of(&issued.total, &issued.taxes),
+            state: match record.state_of(number)? {
+                State::Issued => "issued",
+                State::Disputed(_) => "disputed",
+                State::Answered(_) => "answered",
+                State::Accepted => "accepted",
+                State::Cancelled => "cancelled",
+            },
+            height: message.height,
+        })
+    }
+
+    /// Returns all of an account's statements, the oldest first.
+    pub fn all(record: &Record) -> Vec<Self> {
+        let numbers = (1..).take(record.exchange.statements.len());
+        numbers.filter_map(|number| Self::of(record, number)).collect()
+    }
+}
+
+impl AccountQuestion {
+    /// Answers the question.
+    ///
+    /// # Errors
+    /// There is no such account or statement, or this release cannot compute it.
+    pub async fn answer<S: Source>(&self, reader: &Reader<'_, S>) -> QueryResult<AccountAnswer, S> {
+        let (Self::Overview { account, .. } | Self::Bill { account, .. }) = self;
+        let name = account.parse();
+        let name = name.map_err(|what: String| QueryError::request(what, "correct the question"))?;
+        Ok(match self {
+            Self::Overview { now, .. } => {
+                AccountAnswer::Overview(Box::new(reader.overview(&name, *now).await?))
+            }
+            Self::Bill {
+                number, runs, texts, ..
+            } => {
+                let mut checked = reader.check(&name, *number).await?;
+                for text in checked.record.texts_mut() {
+                    let known = texts.iter().find(|known| known.digest() == *text);
+                    *text = known.map(|known| known.value.clone()).unwrap_or_default();
+                }
+                let summary = BillSummary::of(&checked.record, *number);
+                let (recomputed, run_counts) = RecomputedStatement::of(checked, reader.viewer, *runs);
+                AccountAnswer::Bill(Box::new(AccountBill {
+                    summary,
+                    run_counts,
+                    recomputed,
+                }))
+            }
+        })
+    }
+
+    /// Answers the question from the packed proofs of somebody who has answered it, and verifies each of them. Also returns
+    /// the height up to which they show the ledger.
+    ///
+    /// # Errors
+    /// A proof is invalid or missing.
+    pub async fn verify(
+        &self,
+        proofs: &str,
+        anchor: Arc<Anchor>,
+    ) -> Result<(AccountAnswer, u64), QueryError<Unproven>> {
+        let answers = unpack_proofs(proofs).ok_or_else(|| Unproven::Missing("readable proofs".to_owned()))?;
+        let height = answers.verify(&anchor)?.header.height;
+        let reader = Reader {
+            verifier: &Verifier::new(answers, anchor),
+            cache: None,
+            recorded_by: None,
+            viewer: "",
+        };
+        Ok((self.answer(&reader).await?, height))
+    }
+}
+
+impl<S: Source> Reader<'_, S> {
+    /// Returns what an account costs at `now`.
+    ///
+    /// # Errors
+    /// There is no such account, or this release cannot compute it.
+    pub async fn account_cost(&self, name: &TariffName, now: Time) -> QueryResult<AccountCost, S> {
+        let (record, present, recordings) = self.read_account(name, now).await?;
+        Ok(cost(&record, present, &recordings, &[]).0)
+    }
+
+    async fn read_account(
+        &self,
+        name: &TariffName,
+        now: Time,
+    ) -> QueryResult<(Record, Present, Recordings), S> {
+        let fetcher = self.fetcher(name);
+        let record = fetcher.record().await?;
+        let present = Present::of(&record, now.0);
+        let recordings = fetcher.containers(&record, present.reads_since()).await?;
+        Ok((record, present, recordings))
+    }
+
+    async fn overview(&self, name: &TariffName, now: Time) -> QueryResult<Overview, S> {
+        let (record, present, recordings) = self.read_account(name, now).await?;
+        let versions = record.agreed(u32::MAX).map_err(QueryError::Unsupported)?;
+        let calendar = record.calendar();
+        // A day has 23 to 25 hours, so the next one has the time 36 hours after its start.
+        let next = |start: &i64| calendar.day(&record.day(start + 3 * DAY / 2));
+        let starts = std::iter::successors(Some(present.month.from), next);
+        let starts = Vec::from_iter(starts.take_while(|start| *start < present.month.to));
+        let bounds = Vec::from_iter(
+            starts
+                .iter()
+                .chain([&present.month.to])
+                .map(|start| now.0.min(*start)),
+        );
+        let (cost, steps) = cost(&record, present, &recordings, &bounds);
+
+        let running = recordings.running(now.0);
+        let hourly = |price| fixed(&round(price, HOURLY_DECIMALS, Rounding::HalfUp), HOURLY_DECIMALS);
+        let listed = running.iter().take(RUNNING_LISTED).map(|one| HourlyCost {
+            name: one.name.clone(),
+            since: Time(one.since),
+            confirmed: Time(one.confirmed),
+            per_hour: hourly(&one.per_hour),
+        });
+        let zone = versions.last().and_then(|terms| terms.tariff.time_zone.clone());
+        Ok(Overview {
+            cost,
+            zone: zone.unwrap_or_else(|| "UTC".to_owned()),
+            days: starts.iter().map(|start| record.day(*start)).zip(steps).collect(),
+            running: listed.collect(),
+            running_count: running.len(),
+            per_hour: hourly(&running.iter().map(|one| &one.per_hour).sum()),
+            prices: prices(&record, &versions, now.0),
+            until: record.exchange.until_nano.map(|until| record.day(until)),
+            charges: record.charges(u32::MAX),
+            bills: BillSummary::all(&record).into_iter().rev().collect(),
+        })
+    }
+}
+
+/// Returns an account's cost, and each service's between the ascending `bounds`.
+fn cost(
+    record: &Record,
+    present: Present,
+    recordings: &Recordings,
+    bounds: &[i64],
+) -> (AccountCost, Vec<Vec<(CostGroup, String)>>) {
+    let outlook = recordings.outlook(record, present);
+    let month = recordings.cost(Interval::new(present.month.from, present.now), bounds);
+    let steps = month
+        .steps
+        .into_iter()
+        .map(|step| Vec::from_iter(step.into_iter().map(|(group, amount)| (group, exact(&amount)))));
+    let cost = AccountCost {
+        currency: record.exchange.currency.clone(),
+        now: Time(present.now),
+        month: format!("{:.7}", record.day(present.now)),
+        unbilled_since: record.day(present.unbilled_since),
+        unbilled: outlook.unbilled,
+        month_so_far: outlook.month,
+        forecast: outlook.forecast,
+        services: month.services,
+    };
+    (cost, steps.collect())
+}
+
+/// Returns the prices that apply at `now`, and each later change of them.
+fn prices(record: &Record, versions: &[Terms], now: i64) -> Vec<Prices> {
+    let current = versions.iter().rposition(|terms| terms.from <= now);
+    let later = versions.iter().skip(current.unwrap_or(0));
+    let mut all = Vec::from_iter(later.filter(|terms| now < terms.until).filter_map(|terms| {
+        let subscription = terms.subscription.as_ref()?;
+        Some(Prices {
+            from: record.day(terms.from),
+            is_coming: now < terms.from,
+            plan: subscription.plan.name.clone(),
+            discount: subscription.discount.clone(),
+            lines: terms.tariff.lines.clone(),
+            taxes: terms.tariff.taxes.clone(),
+        })
+    }));
+    all.dedup_by(|next, one| (&next.plan, &next.lines, &next.taxes) == (&one.plan, &one.lines, &one.taxes));
+    all
+}

@@ -1,0 +1,519 @@
+"""Uses the portal as customers and a control panel do: portal.py E2L NETWORK SCREENSHOTS SCENARIO
+
+The network has the customers alpaca, bison and coyote. Each owes 5.00 EUR and 2.40 EUR for last month, plus 19% VAT.
+"""
+import base64
+import datetime
+import email
+import email.policy
+import http.server
+import ipaddress
+import json
+import os
+import re
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import time
+import urllib.error
+import urllib.request
+import zlib
+from pathlib import Path
+
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import AuthResult
+from console import NETWORK_CHANGED, open_browser
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from selenium.common.exceptions import StaleElementReferenceException
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import Select
+from standardwebhooks import Webhook
+
+E2L, ROOT, SHOTS = (Path(path) for path in sys.argv[1:4])
+LAST_DAY = datetime.datetime.now(datetime.UTC).date().replace(day=1) - datetime.timedelta(1)
+MONTH = f"{LAST_DAY:%Y-%m}"
+CUSTOMERS = ["alpaca", "bison", "coyote"]
+SECRET = "whsec_" + base64.b64encode(b"a secret of thirty-two bytes ...").decode()
+
+
+def until(what, holds, seconds=90):
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        try:
+            if found := holds():
+                return found
+        except StaleElementReferenceException:
+            pass
+        time.sleep(0.1)
+    raise AssertionError(f"not within {seconds} s: {what}")
+
+
+def e2l(*arguments, code=0):
+    done = subprocess.run([E2L, "--network", ROOT, *arguments], capture_output=True, text=True, check=False)
+    assert done.returncode == code, (arguments, done.stdout, done.stderr)
+    return done.stdout.strip() if code == 0 else done.stdout + done.stderr
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return probe.getsockname()[1]
+
+
+def certify():
+    """Writes a new self-signed certificate for localhost, and returns a server's context with it."""
+    key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string("CN=localhost")
+    now, names = datetime.datetime.now(datetime.UTC), [x509.DNSName("localhost"), x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]
+    builder = x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number(), now - datetime.timedelta(1), now + datetime.timedelta(1))
+    certificate = builder.add_extension(x509.SubjectAlternativeName(names), False).sign(key, hashes.SHA256())
+    (ROOT / "key.pem").write_bytes(key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+    (ROOT / "cert.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(ROOT / "cert.pem", ROOT / "key.pem")
+    return context
+
+
+class Portal:
+    def __init__(self, settings=""):
+        self.port, self.log = free_port(), ROOT / "portal.log"
+        self.settings = f'name = "Müller <b>Hosting</b>"\nlisten = "127.0.0.1:{self.port}"\n' + settings
+        self.key = e2l("portal", "key", "create", "panel")
+
+    def __enter__(self):
+        (ROOT / "portal.toml").write_text(self.settings)
+        self.process = subprocess.Popen(
+            [E2L, "portal", "--network", ROOT, "--config", ROOT / "portal.toml", "--exit-with-parent", "-v"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log.open("a"), text=True,
+            env=os.environ | {"SSL_CERT_FILE": str(ROOT / "cert.pem")},
+        )
+        self.url = self.process.stdout.readline().removeprefix("ready ").strip()
+        assert self.url, self.log.read_text()
+        return self
+
+    def __exit__(self, failure, *_):
+        self.process.kill()
+        self.process.wait()
+        if failure:
+            print(self.log.read_text()[-3000:])
+
+    def send(self, method, path, secret, body=None, headers=None):
+        data = body if isinstance(body, bytes | None) else json.dumps(body).encode()
+        headers = {"Authorization": f"Bearer {secret}"} | (headers or {})
+        context = ssl.create_default_context(cafile=ROOT / "cert.pem") if self.url.startswith("https") else None
+        try:
+            response = urllib.request.urlopen(urllib.request.Request(self.url + path, data, headers, method=method), context=context)
+        except urllib.error.HTTPError as error:
+            response = error
+        return response.status, response.read().decode(), response.headers
+
+    def api(self, method, path, body=None, status=200, key=None, once=None):
+        got, text, _ = self.send(method, "/api/v1" + path, key or self.key, body, once and {"Idempotency-Key": once})
+        assert got == status, (method, path, got, text)
+        return json.loads(text) if text.startswith("{") else text
+
+    def link(self, customer):
+        return self.api("POST", f"/customers/{customer}/links", status=201)["url"]
+
+    def close_month(self):
+        bills = self.api("POST", f"/month-ends/{MONTH}")["bills"]
+        assert [(bill["state"], bill["total"]) for bill in bills if bill["customer"] in CUSTOMERS] == 3 * [("issued", "8.81")], bills
+
+
+class Page:
+    def __init__(self, link, width):
+        self.browser, self.width = open_browser(), width
+        self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False})
+        self.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(ROOT)})
+        # Other tests make and remove networks of containers.
+        for _ in range(5):
+            self.browser.get("about:blank")
+            self.browser.get(link)
+            if not any(NETWORK_CHANGED in entry["message"] for entry in self.browser.get_log("browser")):
+                break
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        if failure:
+            print(self.text(), self.browser.get_log("browser"))
+        self.browser.quit()
+
+    def find(self, selector):
+        return until(f"the page has {selector}", lambda: self.browser.find_elements(By.CSS_SELECTOR, selector))[0]
+
+    def text(self):
+        return self.browser.execute_script("return document.body.innerText").replace("\u00a0", " ")
+
+    def says(self, *texts):
+        until(f"the page says {texts}", lambda: all(text in self.text() for text in texts))
+
+    def click(self, label, within=""):
+        self.browser.find_element(By.XPATH, f"{within}//button[.='{label}']").click()
+
+    def check(self, name):
+        self.find(".mark")
+        assert self.browser.execute_script("return document.documentElement.scrollWidth") <= self.width, name
+        assert not self.browser.find_elements(By.CSS_SELECTOR, "header b, h1 i, .thread img"), "a text has become markup"
+        height = self.browser.execute_script("return document.documentElement.scrollHeight")
+        clip = {"x": 0, "y": 0, "width": self.width, "height": height, "scale": 1}
+        shot = self.browser.execute_cdp_cmd("Page.captureScreenshot", {"captureBeyondViewport": True, "clip": clip})
+        (SHOTS / f"portal-{name}-{self.width}.png").write_bytes(base64.b64decode(shot["data"]))
+
+
+def from_link_to_acceptance(portal, customer, width):
+    link = portal.link(customer)
+    with Page(link, width) as page:
+        page.says(f'<i>{customer}</i>, "Söhne" & Co', "Müller <b>Hosting</b>", f"{customer}-server", "€3.60 / hour", "Your prices change on", "until then €0.001")
+        assert link.split("#")[1] not in page.browser.current_url and not page.browser.get_cookies()
+        assert page.find("header img").get_property("naturalWidth") == 20
+        page.find("input.amount").send_keys("1.500\n")
+        page.says("Write an amount above 0")
+        page.find("input.amount").send_keys("\b\b\b\b500,5\n")
+        page.says("of €1,500.50 used")
+        page.check("overview")
+
+        page.find("a[href='#/bills/1']").click()
+        page.says("€8.81", "2,400 × €0.001 / second")
+        page.find("#line-2 summary").click()
+        page.says(f"{customer}-job-17", "16 min 41 s", "Runs: 3 of 3")
+        page.find("#line-2 input").send_keys("<img src=x> ran twice\n")
+        page.says("There is no answer yet", "You disputed line 2")
+        assert "Accept" not in page.text()
+        (dispute,) = portal.api("GET", "/disputes")["items"]
+        assert (dispute["customer"], dispute["line"], dispute["reason"]) == (customer, 2, "<img src=x> ran twice")
+        portal.api("POST", f"/customers/{customer}/bills/1/disputes/2/answer", {"text": "Es waren drei Läufe"})
+        page.browser.refresh()
+        page.says("Es waren drei Läufe", "answered")
+        page.check("bill")
+        page.click("Accept")
+        page.browser.switch_to.alert.accept()
+        page.says("You accepted the bill")
+        page.check("accepted")
+        assert portal.api("GET", f"/customers/{customer}/bills/1")["state"] == "accepted"
+
+        page.click("Receipt", "//div[div[contains(., 'You accepted')]]/div")
+        assert "valid" in e2l("verify", until("the receipt is downloaded", lambda: next(ROOT.glob(f"receipt-{customer}-*.json"), None)))
+        page.click("Download")
+        until("the bill is downloaded", (ROOT / f"{customer}-1.html").exists)
+        assert "only provider vouches" in e2l("verify", ROOT / f"{customer}-1.html", "--genesis", ROOT / "genesis.json", "--allow", "issuer-only")
+
+        Select(page.find("select")).select_by_value("de")
+        page.says("Rechnung 1", "8,81 €", "anerkannt")
+        page.find("a.brand").click()
+        page.says("Läuft gerade", "von 1.500,50 € verbraucht")
+        page.check("german")
+        assert portal.api("GET", f"/customers/{customer}/preferences") == {"budget": "1500.50", "language": "de"}
+        complaints = [entry for entry in page.browser.get_log("browser") if entry["level"] == "SEVERE" and NETWORK_CHANGED not in entry["message"]]
+        assert not complaints, complaints
+
+        e2l("customer", "link", customer, "--revoke")
+        page.browser.refresh()
+        page.says("a link that is still valid")
+
+
+# Changes what the portal answers, before the page reads it.
+FORGERY = """
+    const original = Response.prototype.json;
+    Response.prototype.json = async function () {
+        const data = await original.call(this);
+        if (data.proofs) %s;
+        return data;
+    };
+"""
+
+
+def browser():
+    (ROOT / "logo.svg").write_text('<svg xmlns="http://www.w3.org/2000/svg" width="20" height="20"><circle cx="10" cy="10" r="9" fill="teal"/></svg>')
+    plan = (ROOT / "plan.toml").read_text().replace('name = "pro"', 'name = "basic"').replace("version = 1", "version = 2")
+    (ROOT / "next.toml").write_text(re.sub(r'from = ".*"', f'from = "{LAST_DAY + datetime.timedelta(70)}"', plan))
+    e2l("tariff", "publish", ROOT / "next.toml")
+    with Portal('logo = "logo.svg"') as portal:
+        portal.close_month()
+        from_link_to_acceptance(portal, "alpaca", 390)
+        from_link_to_acceptance(portal, "bison", 1280)
+        link = portal.link("coyote")
+        with Page(link, 390) as page:
+            page.find(".mark")
+            for view, change in [
+                ("/", 'data.answer.cost.unbilled.total = "0.01"'),
+                ("/", 'data.proofs.packed = data.proofs.packed.slice(0, -200)'),
+                ("/bills/1", 'data.answer.runs[1][0].quantity = "1"'),
+            ]:
+                script = page.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": FORGERY % change})
+                page.browser.get("about:blank")
+                page.browser.get(link + view)
+                page.says("do NOT follow from their proofs")
+                assert "€" not in page.text()
+                page.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", script)
+
+
+class Mailbox:
+    """An SMTP server that demands STARTTLS and a password."""
+
+    def __init__(self, port, context):
+        self.mails = []
+        self.controller = Controller(
+            self, hostname="127.0.0.1", port=port, tls_context=context, require_starttls=True, auth_required=True,
+            authenticator=lambda *given: AuthResult(success=given[-1].password == b"pass word", handled=False),
+        )
+
+    async def handle_DATA(self, _server, _session, envelope):
+        self.mails.append((envelope.rcpt_tos, email.message_from_bytes(envelope.content, policy=email.policy.default)))
+        return "250 OK"
+
+    def to(self, customer, words):
+        return until(f"{customer} gets a mail with {words}", lambda: [
+            mail for to, mail in self.mails if to == [f"{customer}@example.org"] and words in mail["Subject"]
+        ])
+
+
+class Receiver(http.server.BaseHTTPRequestHandler):
+    """Takes webhooks that the standard's own library verifies, unless `status` is set to an error."""
+
+    status, events = 503, {}
+
+    def do_POST(self):
+        event = Webhook(SECRET).verify(self.rfile.read(int(self.headers["content-length"])), dict(self.headers))
+        if Receiver.status == 204:
+            Receiver.events[self.headers["webhook-id"]] = event
+        self.send_response(Receiver.status)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+    @staticmethod
+    def got(kind, count):
+        def found():
+            return sorted((event["data"] for event in Receiver.events.values() if event["type"] == kind), key=lambda data: data["customer"])
+
+        return until(f"{count} webhooks {kind} arrive", lambda: len(found()) == count and found())
+
+
+def messages():
+    context, smtp, metrics = certify(), free_port(), free_port()
+    mailbox, receiver = Mailbox(smtp, context), http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
+    receiver.socket = context.wrap_socket(receiver.socket, server_side=True)
+    threading.Thread(target=receiver.serve_forever, daemon=True).start()
+    portal = Portal(f"""
+        mail = {{ server = "localhost:{smtp}", from = "billing@example.org", user = "billing", password = "pass word" }}
+        webhook = {{ url = "https://localhost:{receiver.server_port}/hooks", secret = "{SECRET}" }}
+        metrics.listen = "127.0.0.1:{metrics}"
+    """)
+
+    def metric(name):
+        text = urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics").read().decode()
+        return float(re.search(rf"^e2l_portal_{name} (.*)$", text, re.MULTILINE)[1])
+
+    # While no backup can be written, no bill leaves the portal.
+    e2l("customer", "add", "dingo", "--plan", "basic", "--from", str((LAST_DAY.replace(day=1) - datetime.timedelta(1)).replace(day=1)))
+    with portal:
+        until("the first backup is taken", lambda: portal.api("GET", "/status")["last_backup"])
+        until("dingo's bill is overdue", lambda: metric("overdue_customers") >= 1)
+        portal.api("PUT", "/customers/bison/preferences", {"language": "de"})
+        (ROOT / "backups/.unfinished").write_text("in the way")
+        e2l("statement", "issue", "provider/alpaca", "--month", MONTH)
+        until("the failure shows", lambda: portal.send("GET", "/healthz", "")[0] == 503 and metric("waiting_deliveries") == 2)
+        assert "cannot write a backup" in portal.api("GET", "/status")["backup_error"]
+        assert portal.api("GET", "/customers/alpaca/bills/1/file", status=409)["code"] == "not_backed_up"
+        assert portal.send("GET", "/account/bills/1", portal.link("alpaca").split("#")[1])[0] == 409
+        assert [one["failures"] for one in portal.api("GET", "/deliveries")["items"]] == [0, 0]
+    (ROOT / "backups/.unfinished").unlink()
+
+    # It closes the month by itself. Neither the mail server nor the receiver works.
+    portal.settings = "month_end_day = 1\n" + portal.settings
+    with portal:
+        until("both channels fail", lambda: {one["channel"] for one in portal.api("GET", "/deliveries")["items"] if one["error"]} == {"mail", "webhook"})
+        until("all bills are in the journal", lambda: portal.send("GET", f"/api/v1/month-ends/{MONTH}/journal", portal.key)[1].count(",bill,") == 4)
+        until("the metrics follow", lambda: metric("waiting_deliveries") == 8 and metric("failing_deliveries") and not metric("overdue_customers"))
+        assert "503 Service Unavailable" in " ".join(e2l("portal", "outbox").split())
+
+    mailbox.controller.start()
+    Receiver.status = 204
+    with portal:
+        issued = Receiver.got("bill.issued", 4)
+        assert issued[0] == {"customer": "alpaca", "bill": 1, "total": "8.81", "currency": "EUR"}, issued
+        (mail,), _, _ = mailbox.to("alpaca", "Your bill 1"), mailbox.to("bison", "Ihre Rechnung 1"), mailbox.to("coyote", "Your bill 1")
+        assert mail["To"].addresses[0].display_name == '<i>alpaca</i>, "Söhne" & Co' and mail["From"].addresses[0].display_name == "Müller <b>Hosting</b>"
+        (attached,) = mail.iter_attachments()
+        (ROOT / "mailed.html").write_bytes(attached.get_payload(decode=True))
+        assert "8.81" in e2l("verify", ROOT / "mailed.html")
+        (backup,) = sorted((ROOT / "backups").iterdir())[-1:]
+        assert (backup / "customers.db").exists() and e2l("peer", "audit", "--data-dir", backup / "data")
+        secret = re.search(r"/#(\w+)/bills/1\s", mail.get_body().get_content())[1]
+
+        assert portal.send("POST", "/account/bills/1/disputes", secret, {"line": 2, "reason": "too long"})[0] == 204
+        assert Receiver.got("bill.disputed", 1) == [{"customer": "alpaca", "bill": 1, "line": 2}]
+        e2l("statement", "answer", "provider/alpaca/1", "--line", "2", "--text", "it is right")
+        mailbox.to("alpaca", "has answered on bill 1")
+
+        cost = float(portal.api("GET", "/customers/alpaca/cost")["month_so_far"]["total"])
+        for customer, budget in [("alpaca", cost / 0.9), ("coyote", cost / 2), ("bison", cost * 2 + 1)]:
+            portal.api("PUT", f"/customers/{customer}/preferences", {"budget": f"{budget:.4f}"})
+        assert [(one["customer"], one["percent"]) for one in Receiver.got("budget.reached", 2)] == [("alpaca", 80), ("coyote", 100)]
+        mailbox.to("alpaca", "80% of your budget")
+        mailbox.to("coyote", "100% of your budget")
+
+        (stuck,) = until("only dingo's mail waits", lambda: len(waiting := portal.api("GET", "/deliveries")["items"]) == 1 and waiting[0]["error"] and waiting)
+        assert "no valid mail address" in stuck["error"]
+        e2l("customer", "change", "dingo", "--email", "dingo@example.org")
+        e2l("portal", "outbox", "--retry")
+        mailbox.to("dingo", "Your bill 1")
+        until("nothing waits", lambda: not portal.api("GET", "/deliveries")["items"])
+    mailbox.controller.stop()
+    assert len(mailbox.mails) == 7, "each mail was sent once"
+    assert secret not in portal.log.read_text() and "@example.org" not in portal.log.read_text()
+
+
+def manage_customers(portal):
+    new = {"customer": "dingo", "plan": "basic", "projects": ["dingo-site"], "name": "Dingo Zyxwv", "address": ["Hof 1"], "from": f"{MONTH}-01"}
+    added = portal.api("POST", "/customers", new, 201, once="add")
+    assert portal.api("POST", "/customers", new, 201, once="add") == added and len(added["changes"]) == 1
+    assert portal.api("POST", "/customers", new, 409)["code"] == "refused"
+    assert portal.api("POST", "/customers", new | {"name": "x"}, 409, once="add")["code"] == "key_reused"
+    assert "belongs to alpaca" in portal.api("PATCH", "/customers/dingo", {"projects": ["alpaca-site"]}, 409, once="change")["error"]
+    portal.api("PATCH", "/customers/dingo", {"discount": "50", "from": f"{MONTH}-01", "taxes": []}, once="change")
+    for wrong in [b"[]", b"{", {"plam": "pro"}, {"discount": 10}]:
+        assert portal.api("PATCH", "/customers/dingo", wrong, 400)["code"] == "malformed"
+    assert portal.api("GET", "/customers/nobody/cost", status=404)["code"] == portal.api("GET", "/nothing", status=404)["code"] == "not_found"
+
+    owed = portal.api("GET", "/customers/dingo/cost")["unbilled"]["net"]
+    for _ in range(2):
+        portal.api("POST", "/customers/dingo/charges", {"amount": "40.00", "text": "Migration"}, 201, once="charge")
+    dingo = portal.api("POST", "/customers/dingo/credits", {"amount": "5.00", "text": "Outage"}, 201)
+    assert [one["amount"] for one in dingo["next_bill"]] == ["40.00", "-5.00"] and dingo["name"] == "Dingo Zyxwv" and dingo["taxes"] == []
+    assert abs(float(portal.api("GET", "/customers/dingo/cost")["unbilled"]["net"]) - float(owed) - 35) < 0.011
+
+    sheet = f"customer;plan;projects;from\r\nemu;pro;emu-site;{MONTH}-01\r\n".encode()
+    assert portal.api("POST", "/imports", sheet + b"fox;gold;;2027-01-01\r\n", 409)["rows"][0]["row"] == 3
+    assert portal.api("POST", "/imports?dry_run=true", sheet) == portal.api("POST", "/imports", sheet)
+    first = portal.api("GET", "/customers?limit=3")
+    second = portal.api("GET", f"/customers?limit=3&after={first['next']}")
+    assert [one["customer"] for one in first["items"] + second["items"]] == [*CUSTOMERS, "dingo", "emu"] and second["next"] is None
+
+    portal.api("PUT", "/customers/dingo/end", {"until": str(LAST_DAY + datetime.timedelta(1))})
+    assert "not issued" in portal.api("POST", "/customers/dingo/erase", status=409)["error"]
+    assert {bill["state"] for bill in portal.api("GET", f"/month-ends/{MONTH}")["bills"]} == {"ready"}
+    portal.close_month()
+    assert portal.api("POST", "/customers/emu/bills/1/cancel")["state"] == "cancelled"
+    assert [bill["total"] for bill in portal.api("GET", f"/bills?month={MONTH}&customer=dingo")["items"]] == ["37.50"]
+    link = portal.api("POST", "/customers/dingo/links?days=1", status=201, once="link")
+    assert portal.api("POST", "/customers/dingo/links?days=1", status=201, once="link") == link
+    secret, stored = link["url"].split("#")[1], ROOT / "actors/provider/admin/customers.db"
+    assert secret.encode() not in stored.read_bytes() and portal.key.encode() not in stored.read_bytes()
+    assert portal.send("GET", "/account", secret)[0] == 200
+    assert "tax law" in portal.api("POST", "/customers/dingo/erase")["warnings"][0]
+    assert portal.send("GET", "/account", secret)[0] == 401 and b"Zyxwv" not in stored.read_bytes()
+
+    reader = e2l("portal", "key", "create", "reader", "--read-only")
+    portal.api("GET", "/plans", key=reader)
+    portal.api("POST", "/customers/alpaca/links", status=403, key=reader)
+    e2l("portal", "key", "revoke", "reader")
+    portal.api("GET", "/plans", status=401, key=reader)
+
+
+def unpacked(text):
+    """Returns an answer or a bill together with the bytes of its proofs."""
+    if "<template" in text:
+        text = text.replace("\n", "")
+    proofs = re.findall(r'"(?:packed|proofs)":"([^"]+)"', text)
+    receipts = re.findall(r'"([0-9a-f]{200,})"', text)
+    return b"".join([text.encode(), *(zlib.decompress(base64.b64decode(one)) for one in proofs), *map(bytes.fromhex, receipts)])
+
+
+def try_others_names(portal):
+    secret = portal.link("alpaca").split("#")[1]
+    portal.api("POST", "/customers/bison/bills/1/disputes", {"line": 1, "reason": "bison objects"}, 201)
+    portal.api("POST", "/customers/alpaca/bills/1/disputes", {"line": 1, "reason": "alpaca objects"}, 201)
+    own, foreign = (json.loads(portal.send("GET", "/account/bills/1", one)[1])["answer"]["said"][0]["tx_id"] for one in [secret, portal.link("bison").split("#")[1]])
+
+    def ask(method, path, body=None):
+        status, text, _ = portal.send(method, path, portal.link("alpaca").split("#")[1], body)
+        assert not re.search(b"bison|coyote|dingo|emu-site", unpacked(text)), (path, text[:300])
+        return status, text
+
+    for path in ["", "/overview", "/bills/1", "/bills/1/file", f"/bills/1/receipts/{own}"]:
+        status, text = ask("GET", f"/account{path}?customer=bison&account=provider/bison")
+        assert status == 200 and b"alpaca" in unpacked(text), path
+        assert b"alpaca-job" in unpacked(text) or path.count("/") != 2
+    assert ask("GET", f"/account/bills/1/receipts/{foreign}") == ask("GET", f"/account/bills/1/receipts/{'0' * 64}") == (404, '{"code":"not_found"}')
+
+    described = json.loads(portal.send("GET", "/api/v1/openapi.json", "")[1])["paths"]
+    endpoints = [(method.upper(), "/api/v1" + path) for path, methods in described.items() for method in methods]
+    assert len(endpoints) > 30
+    endpoints += [("GET", f"/api/v1/proofs/{name}?pages={{customer}}") for name in ["logs", "state", "block"]]
+    endpoints += [(method, "/account" + path) for method, path in [
+        ("GET", "/{customer}"), ("PUT", "/preferences"), ("GET", "/bills/{customer}"), ("GET", "/bills/{customer}/file"),
+        ("GET", "/bills/1/receipts/{customer}"), ("POST", "/bills/{customer}/accept"), ("POST", "/bills/1/disputes"),
+        ("DELETE", "/bills/1/disputes/{customer}"),
+    ]]
+    for method, path in endpoints:
+        answers = [
+            ask(method, re.sub(r"\{\w+\}", "1", path.replace("{customer}", name)), None if method == "GET" else {"customer": name})
+            for name in ["bison", "nobody"]
+        ]
+        assert answers[0] == answers[1] and answers[0][0] >= 400, (method, path, answers)
+    assert portal.api("GET", "/customers/bison/bills/1")["state"] == "disputed"
+
+    assert portal.send("GET", "/account", portal.key)[0] == 401
+    assert portal.send("PUT", "/account/preferences", secret, b" " * 5000)[0] == 413
+    assert [portal.send("GET", path, secret, headers={"Sec-Fetch-Site": "cross-site"})[0] for path in ["/", "/account"]] == [200, 403]
+    headers = portal.send("GET", "/", "")[2]
+    assert "default-src 'none'" in headers["Content-Security-Policy"] and headers["Referrer-Policy"] == "no-referrer"
+    until("the link's rate is limited", lambda: any(portal.send("GET", "/account", secret)[0] == 429 for _ in range(30)))
+    assert ask("GET", "/account")[0] == 200 and secret not in portal.log.read_text()
+
+
+def api():
+    portal = Portal()
+    with portal:
+        manage_customers(portal)
+        try_others_names(portal)
+
+    (ROOT / "open.toml").write_text('name = "x"\nlisten = "0.0.0.0:0"')
+    assert "behind_proxy" in e2l("portal", "--config", ROOT / "open.toml", code=2)
+    assert "--behind-proxy" in e2l("console", "--listen", "0.0.0.0:0", code=2)
+    certify()
+    portal.settings += f'url = "https://localhost:{portal.port}"\ntls = {{ certificate = "cert.pem", key = "key.pem" }}'
+    with portal:
+        assert portal.link("alpaca").startswith("https://localhost")
+        # The client trusts only the renewed certificate.
+        certify()
+        portal.api("GET", "/status")
+
+
+def stall(*peers):
+    charge = ("POST", "/customers/alpaca/charges", {"amount": "40.00", "text": "Migration"})
+    with Portal() as portal:
+        portal.api("GET", "/customers/alpaca")
+        try:
+            for peer in peers:
+                os.kill(int(peer), signal.SIGSTOP)
+            for _ in range(2):
+                assert portal.api(*charge, 503, once="charge")["code"] == "unavailable"
+        finally:
+            for peer in peers:
+                os.kill(int(peer), signal.SIGCONT)
+        until("the charge is noted", lambda: portal.send("POST", "/api/v1" + charge[1], portal.key, charge[2], {"Idempotency-Key": "charge"})[0] == 201)
+        assert len(portal.api("POST", "/customers/alpaca/credits", {"amount": "1.00", "text": "Later"}, 201)["next_bill"]) == 2
+
+
+def schemathesis():
+    environment = E2L.parent.parent / "schemathesis"
+    if not (environment / "bin/schemathesis").exists():
+        subprocess.run([sys.executable, "-m", "venv", environment], check=True)
+        subprocess.run([environment / "bin/pip", "install", "--quiet", "schemathesis>=4,<5"], check=True)
+    e2l("customer", "add", "c1042", "--plan", "basic", "--from", f"{MONTH}-01")
+    with Portal() as portal:
+        portal.close_month()
+        options = ["--url", f"{portal.url}/api/v1", "-H", f"Authorization: Bearer {portal.key}", "--checks", "all", "--seed", "1", "-n", "40"]
+        subprocess.run([environment / "bin/schemathesis", "run", f"{portal.url}/api/v1/openapi.json", *options], check=True, cwd=ROOT)
+
+
+if __name__ == "__main__":
+    {"browser": browser, "messages": messages, "api": api, "stall": stall, "schemathesis": schemathesis}[sys.argv[4]](*sys.argv[5:])
