@@ -46,7 +46,8 @@ mkdir -p "$out"
 env -u E2L_CHAINCODE "$bin/e2l" network init "$work/trial" --actors a >/dev/null 2>&1
 python3 scripts/components.py "$work/trial/actors/a/peer" "$out"
 "$bin/e2l" verify-page >"$out/verify.html"
-cp -r deploy/{compose,swarm,helm,prometheus} "$out/"
+cp -r deploy/{provider,compose,swarm,helm,prometheus} "$out/"
+cp docs/tutorials/tariffs/basic.toml "$out/provider/"
 rm "$out"/*/README.md
 mkdir -p "$tree/share/e2l"
 cp -r "$out"/{contracts,prometheus,sbom.cdx.json,verify.html} LICENSE CHANGELOG.md "$tree/share/e2l/"
@@ -62,12 +63,17 @@ package() { # name, description, files of the tree
     local package=$1 description=$2 root=$work/$1 script depends
     shift 2
     mkdir -p "$root"/{DEBIAN,usr/share/doc/"$package"}
-    cp -r --parents "$@" "$root/usr"
-    gzip -9n "$root"/usr/share/man/*/*
+    if [ "$package" = e2l-portal ]; then
+        # The program is `e2l`. The authorities are those of mail servers and webhooks' receivers.
+        depends="e2l (= $version), ca-certificates"
+    else
+        cp -r --parents "$@" "$root/usr"
+        gzip -9n "$root"/usr/share/man/*/*
+        depends=$(cd "$work" && dpkg-shlibdeps -O "$root"/usr/bin/* 2>/dev/null | cut -d = -f 2-)
+    fi
     printf 'Copyright 2027 %s\nLicense: see /usr/share/common-licenses/Apache-2.0\n' "$authors" >"$root/usr/share/doc/$package/copyright"
     printf '%s (%s) stable; urgency=medium\n\n  * See /usr/share/e2l/CHANGELOG.md in the package e2l.\n\n -- %s  %s\n' \
         "$package" "$version" "$authors" "$(date -Rud "@$SOURCE_DATE_EPOCH")" | gzip -9n >"$root/usr/share/doc/$package/changelog.gz"
-    depends=$(cd "$work" && dpkg-shlibdeps -O "$root"/usr/bin/* 2>/dev/null | cut -d = -f 2-)
     if [ "$package" != e2l ]; then
         depends+=", adduser"
         install -D -m 644 -t "$root/lib/systemd/system" "$repository/deploy/systemd/$package.service"
@@ -100,6 +106,7 @@ package e2l "command line and console of event2ledger" bin/e2l bin/e2l-intruder 
     share/man/man1 share/man/man8/e2l-intruder.8
 package e2l-peer "daemon that keeps an actor's copy of the ledger" bin/e2l-peer share/man/man8/e2l-peer.8
 package e2l-collector "daemon that records a container engine's events" bin/e2l-collector share/man/man8/e2l-collector.8
+package e2l-portal "service for a provider's customers and its control panel"
 wait "$archiving"
 
 cd "$out"

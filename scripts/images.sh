@@ -27,7 +27,11 @@ for program in e2l e2l-peer e2l-collector; do
     for package in libc6 libgcc-s1 libstdc++6; do
         dpkg-query --status "$package:$(dpkg --print-architecture)" >"$root/var/lib/dpkg/status.d/$package"
     done
-    [ "$program" != e2l ] || cp -r --parents /usr/share/zoneinfo "$root"
+    if [ "$program" = e2l ]; then
+        cp -r --parents /usr/share/zoneinfo /etc/ssl/certs/ca-certificates.crt "$root"
+        # A new volume on one of these gets its owner (`e2l portal init`).
+        mkdir "$work"/context/state/{keys,peer,collector,portal}
+    fi
     printf 'root:x:0:0::/:/nonexistent\ne2l:x:65532:65532::/var/lib/e2l:/nonexistent\n' >"$root/etc/passwd"
     printf 'root:x:0:\ne2l:x:65532:\n' >"$root/etc/group"
     cat deploy/images/{base,"$program"}.Dockerfile >"$work/context/Dockerfile"

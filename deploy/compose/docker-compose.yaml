@@ -52,7 +52,8 @@ services:
     restart: unless-stopped
     depends_on: *founded
     command: console
-    environment: { E2L_NETWORK: network, E2L_TIMEOUT: 1m }
+    # The port is published on loopback only.
+    environment: { E2L_NETWORK: network, E2L_TIMEOUT: 1m, E2L_CONSOLE_BEHIND_PROXY: "true" }
     ports: ["127.0.0.1:7700:7700"]
 
 volumes:

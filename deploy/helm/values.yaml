@@ -59,6 +59,27 @@ console:
   tolerations: []
   priorityClassName: ""
 
+portal:
+  enabled: false
+  # Your company's name, and the address at which customers reach the portal.
+  name: ""
+  url: ""
+  # A Secret with the files of `e2l network cert issue --role finance`.
+  financeSecret: e2l-finance
+  # An optional Secret with settings as variables, such as E2L_PORTAL_MAIL_PASSWORD.
+  settingsSecret: e2l-portal-settings
+  # For the bills and eight copies of the ledger.
+  storage: 100Gi
+  storageClassName: ""
+  # Settings, such as E2L_PORTAL_MONTH_END_DAY: 2.
+  env: {}
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 2Gi}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+
 serviceMonitor:
   # Needs the Prometheus Operator.
   enabled: false

@@ -91,3 +91,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "Its certificate ends within 30 days. See docs/how-to/renew.md." }
+  - interval: 1m
+    input_series: [{ series: 'e2l_portal_healthy', values: 1x9 0x20 }]
+    alert_rule_test:
+      - { alertname: E2lPortalUnhealthy, eval_time: 9m }
+      - alertname: E2lPortalUnhealthy
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations: { summary: "The portal cannot read the ledger or take a backup. See its log." }
+  - interval: 1m
+    input_series: [{ series: 'e2l_portal_overdue_customers', values: 0x9 3x20 }]
+    alert_rule_test:
+      - { alertname: E2lMonthEndOverdue, eval_time: 9m }
+      - alertname: E2lMonthEndOverdue
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "Customers lack last month's bill. Run e2l statement draft --all." }
+  - interval: 1m
+    input_series: [{ series: 'e2l_portal_failing_deliveries', values: 0x9 1x20 }]
+    alert_rule_test:
+      - { alertname: E2lDeliveriesFail, eval_time: 9m }
+      - alertname: E2lDeliveriesFail
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "Mails or webhooks are not delivered. Run e2l portal outbox." }

@@ -2,7 +2,7 @@ groups:
   - name: event2ledger
     rules:
       - alert: E2lDown
-        expr: up{job=~"e2l-peer|e2l-collector"} == 0
+        expr: up{job=~"e2l-peer|e2l-collector|e2l-portal"} == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -54,7 +54,25 @@ groups:
         annotations:
           summary: "Throttling begins at half of the quota. Raise actor_daily_bytes."
       - alert: E2lCertificateExpires
-        expr: '{__name__=~"e2l_(peer|collector)_certificate_expiry_timestamp_seconds"} - time() < 30 * 86400'
+        expr: '{__name__=~"e2l_(peer|collector|portal)_certificate_expiry_timestamp_seconds"} - time() < 30 * 86400'
         labels: { severity: warning }
         annotations:
           summary: "Its certificate ends within 30 days. See docs/how-to/renew.md."
+      - alert: E2lPortalUnhealthy
+        expr: e2l_portal_healthy == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The portal cannot read the ledger or take a backup. See its log."
+      - alert: E2lMonthEndOverdue
+        expr: e2l_portal_overdue_customers > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Customers lack last month's bill. Run e2l statement draft --all."
+      - alert: E2lDeliveriesFail
+        expr: e2l_portal_failing_deliveries > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mails or webhooks are not delivered. Run e2l portal outbox."

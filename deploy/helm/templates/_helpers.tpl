@@ -1,4 +1,4 @@
-{{/* Each of these takes a list: the root context, and the component (collector, peer or console). */}}
+{{/* Each of these takes a list: the root context, and the component (collector, peer, console or portal). */}}
 
 {{- define "e2l.selector" -}}
 app.kubernetes.io/name: e2l-{{ last . }}
@@ -37,7 +37,7 @@ imagePullSecrets:
 {{- define "e2l.container" -}}
 {{- $root := first . }}
 {{- $own := get $root.Values (last .) }}
-{{- $program := eq (last .) "console" | ternary "e2l" (print "e2l-" (last .)) -}}
+{{- $program := has (last .) (list "console" "portal") | ternary "e2l" (print "e2l-" (last .)) -}}
 image: {{ $root.Values.image.registry }}{{ $program }}:{{ default $root.Chart.AppVersion $root.Values.image.tag }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 resources: {{ toJson $own.resources }}
@@ -65,5 +65,5 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {{- include "e2l.selector" . | nindent 4 }}
-  ports: [{name: metrics, port: {{ eq (last .) "peer" | ternary 9464 9465 }}, targetPort: metrics}]
+  ports: [{name: metrics, port: {{ get (dict "peer" 9464 "collector" 9465 "portal" 9466) (last .) }}, targetPort: metrics}]
 {{- end }}

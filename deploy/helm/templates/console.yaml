@@ -20,6 +20,8 @@ spec:
           args: [console, --profile, /run/e2l/profile.toml]
           {{- include "e2l.container" $this | nindent 10 }}
             - {name: XDG_CACHE_HOME, value: /var/lib/e2l}
+            # The Service is a ClusterIP, for `kubectl port-forward` or an Ingress with HTTPS.
+            - {name: E2L_CONSOLE_BEHIND_PROXY, value: "true"}
           ports: [{name: http, containerPort: 7700}]
           startupProbe: {tcpSocket: {port: http}, periodSeconds: 2, failureThreshold: 150}
           livenessProbe: {tcpSocket: {port: http}, periodSeconds: 60}

@@ -6,7 +6,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{ toJson .Values.serviceMonitor.labels }}
 spec:
-  # The alerts and the dashboard need the jobs e2l-collector and e2l-peer.
+  # The alerts and the dashboard need the jobs e2l-collector, e2l-peer and e2l-portal.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:

@@ -3,6 +3,7 @@
 mod artefacts;
 mod compose;
 mod helm;
+mod provider;
 mod swarm;
 mod systemd;
 

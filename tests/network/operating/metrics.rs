@@ -232,12 +232,25 @@ fn query(prometheus: &str, expression: &str) -> Vec<serde_json::Value> {
 #[test]
 fn prometheus_accepts_the_metrics_and_answers_every_query_of_alerts_and_dashboard() {
     let [peer, collector, prometheus] = e2l_tests::free_addresses();
-    let mut network = Network::builder().create();
+    let billing = e2l_tests::repository().join("chaincode/billing.wasm");
+    let mut network = Network::builder()
+        .arguments(&["--chaincode", billing.to_str().unwrap()])
+        .create();
     network.configure_peer("provider", |text| {
         format!("{text}\n[metrics]\nlisten = \"{peer}\"\n")
     });
     network.configure_collector(1, |text| format!("{text}\n[metrics]\nlisten = \"{collector}\"\n"));
     network.start_peers();
+    let [portal, ..] = e2l_tests::free_addresses();
+    let settings = [
+        ("NAME", "Example"),
+        ("LISTEN", "127.0.0.1:0"),
+        ("METRICS_LISTEN", &portal),
+    ];
+    let mut command = network.e2l_command("provider", &["portal"]);
+    command.envs(settings.map(|(name, value)| (format!("E2L_PORTAL_{name}"), value)));
+    let mut running = Background::start(command.current_dir(network.root()));
+    running.wait_for("ready ");
     let _collector = CollectorProcess::synthetic(&network, 1);
     let (files, directory) = (repository().join("deploy/prometheus"), network.root());
     let read = |name| std::fs::read_to_string(files.join(name)).unwrap();
@@ -246,7 +259,7 @@ fn prometheus_accepts_the_metrics_and_answers_every_query_of_alerts_and_dashboar
             .args(["test", "rules", "alerts.test.yaml"])
             .current_dir(&files),
     );
-    for address in [&peer, &collector] {
+    for address in [&peer, &collector, &portal] {
         let answer = http_get(address, "/metrics").1;
         std::fs::write(
             directory.join("scraped"),
@@ -259,7 +272,8 @@ fn prometheus_accepts_the_metrics_and_answers_every_query_of_alerts_and_dashboar
 
     let settings = read("prometheus.yaml")
         .replace("127.0.0.1:9464", &peer)
-        .replace("127.0.0.1:9465", &collector);
+        .replace("127.0.0.1:9465", &collector)
+        .replace("127.0.0.1:9466", &portal);
     std::fs::write(directory.join("prometheus.yaml"), settings.replace("15s", "1s")).unwrap();
     std::fs::write(directory.join("alerts.yaml"), read("alerts.yaml")).unwrap();
     let mut command = Command::new("prometheus");

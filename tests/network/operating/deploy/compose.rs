@@ -14,20 +14,20 @@ const DOCKER_COMPOSE: &str = r#"docker() {
 }
 "#;
 
-/// Dropping it removes the containers and the volume.
-struct Project<'a>(&'a Artefacts);
+/// The project in a directory of the artefacts. Dropping it removes the containers and the volumes.
+pub struct Project<'a>(pub &'a Artefacts, pub &'a str);
 
 impl Project<'_> {
     fn shell(&self, script: &str) -> Command {
         let mut command = Command::new("bash");
         command
             .args(["-c", &format!("{DOCKER_COMPOSE}{script}")])
-            .current_dir(self.0.dist.join("compose"));
+            .current_dir(self.0.dist.join(self.1));
         command.env("COMPOSE_PROJECT_NAME", format!("e2l-test-{}", std::process::id()));
         command
     }
 
-    fn run(&self, script: &str) -> String {
+    pub fn run(&self, script: &str) -> String {
         succeed(&mut self.shell(script))
     }
 }
@@ -44,11 +44,11 @@ impl Drop for Project<'_> {
 }
 
 /// The status with which the published console answers a browser that knows it by another name.
-fn status_of(path: &str) -> String {
+fn status_of(path: &str, key: &str) -> String {
     let mut stream = TcpStream::connect("127.0.0.1:7700").unwrap();
     write!(
         stream,
-        "GET {path} HTTP/1.1\r\nHost: server.example:8080\r\nConnection: close\r\n\r\n"
+        "GET {path} HTTP/1.1\r\nHost: server.example:8080\r\nAuthorization: Bearer {key}\r\nConnection: close\r\n\r\n"
     )
     .unwrap();
     let mut answer = String::new();
@@ -62,7 +62,7 @@ fn one_command_starts_a_network_with_its_console() {
     let Some(fixture) = Artefacts::start("one_command_starts_a_network_with_its_console") else {
         return;
     };
-    let project = Project(&fixture);
+    let project = Project(&fixture, "compose");
     let mut screen = [Background::start(
         &mut project.shell(&fixture.screen("compose", "provider", "")),
     )];
@@ -83,17 +83,16 @@ fn one_command_starts_a_network_with_its_console() {
     let token = wait_until("the console says where it is", TIMEOUT, || {
         let logs = project.run("docker compose logs console");
         Some(
-            logs.rsplit_once("http://127.0.0.1:7700/enter/")?
+            logs.rsplit_once("http://127.0.0.1:7700/#key=")?
                 .1
                 .split_whitespace()
                 .next()?
                 .to_owned(),
         )
     });
-    assert_eq!(status_of(&format!("/enter/{token}")), "200");
-    assert_eq!(status_of(&format!("/key/{token}/api/v1/openapi.json")), "200");
-    assert_eq!(status_of("/api/v1/openapi.json"), "403");
-    assert_eq!(status_of(&format!("/key/{token}0/api/v1/openapi.json")), "403");
+    assert_eq!(status_of("/", ""), "200");
+    assert_eq!(status_of("/api/v1/openapi.json", &token), "200");
+    assert_eq!(status_of("/api/v1/openapi.json", &format!("{token}0")), "403");
 
     let checks = "exec provider e2l-peer health\nexec collector e2l-collector health\nexec collector e2l-collector doctor\nexec console e2l doctor";
     checks

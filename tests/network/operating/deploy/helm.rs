@@ -18,6 +18,7 @@ enum Script {
     OneCustomer,
     Peer,
     Console,
+    Portal,
 }
 
 impl Script {
@@ -103,8 +104,9 @@ impl Cluster {
         });
         // This cluster has no provisioner of volumes or load balancers.
         self.run(
-            "install -d -o 65532 /var/lib/volume; kubectl apply -f - <<<'{apiVersion: v1, kind: PersistentVolume, metadata: {name: one}, \
-             spec: {capacity: {storage: 20Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/volume}}}'",
+            "for size in 20 100; do install -d -o 65532 /var/lib/volume-$size
+             kubectl apply -f - <<<\"{apiVersion: v1, kind: PersistentVolume, metadata: {name: of-$size}, \
+             spec: {capacity: {storage: ${size}Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/volume-$size}}}\"; done",
         );
         self.run("kubectl create namespace peers; kubectl label namespace peers pod-security.kubernetes.io/enforce=restricted");
         self.run(&Script::Peer.text());
@@ -300,7 +302,9 @@ fn the_chart_records_what_the_api_server_says() {
             .run("e2l status collectors")
             .contains("provider/collector/node1 ")
     );
-    assert!(cluster.run(&Script::Console.text()).contains(":7700/enter/"));
+    assert!(cluster.run(&Script::Console.text()).contains(":7700/#key="));
+    assert!(cluster.run(&Script::Portal.text()).contains("e2l_key_"));
+    cluster.wait_for("kubectl -n e2l logs e2l-portal-0 | grep 'a backup is taken'");
     cluster.run(&format!(
         "export E2L_NETWORK=shop; kubectl create namespace shop\n{}",
         Script::OneCustomer.text()

@@ -8,19 +8,19 @@ use std::process::Command;
 const SOCKET: &str = "/var/run/docker.sock";
 
 /// Dropping it removes the containers, their network and their image.
-struct Machines {
+pub struct Machines {
     /// Of the image and the network.
     name: String,
 }
 
 impl Machines {
-    /// Each has the socket of `podman` as `/podman.sock`.
-    fn boot(fixture: &Artefacts, podman: &PodmanEngine) -> Self {
+    /// `options` are further ones of `docker run`.
+    pub fn boot(fixture: &Artefacts, actors: &[&str], options: &str) -> Self {
         // The release of this machine, for whose C library the programs are built.
         let script = r#"[ -e "$0.tar" ] || {
             command -v debootstrap || apt-get install -y debootstrap
             . /etc/os-release; rm -rf "$0"
-            debootstrap --variant=minbase --include=systemd,sudo,adduser $VERSION_CODENAME "$0"
+            debootstrap --variant=minbase --include=systemd,sudo,adduser,ca-certificates $VERSION_CODENAME "$0"
             tar -C "$0" -cf "$0.new" . && rm -rf "$0" && mv "$0.new" "$0.tar"
         }"#;
         let root = kept("debian");
@@ -34,12 +34,11 @@ impl Machines {
             .run(&["import", &format!("{}.tar", root.display()), name]);
         fixture.docker.run(&["network", "create", name]);
         let (work, dist) = (fixture.work.path().display(), fixture.dist.display());
-        let podman = podman.socket().display();
-        for actor in ACTORS {
+        for actor in actors {
             let line = format!(
                 "run -d --name {name}-{actor} --hostname {actor} --network {name} --network-alias {actor} -e container=docker \
                  --cap-add SYS_ADMIN --cgroupns private --security-opt apparmor=unconfined --tmpfs /run --tmpfs /run/lock \
-                 -v {SOCKET}:/run/docker.sock -v {podman}:/podman.sock -v {work}:{work} -v {dist}:{dist}:ro {name} /lib/systemd/systemd"
+                 -v {SOCKET}:/run/docker.sock {options} -v {work}:{work} -v {dist}:{dist}:ro {name} /lib/systemd/systemd"
             );
             fixture.docker.run(&Vec::from_iter(line.split_whitespace()));
             let group = std::fs::metadata(SOCKET).unwrap().gid();
@@ -59,7 +58,7 @@ impl Machines {
         command
     }
 
-    fn run(&self, actor: &str, script: &str) -> String {
+    pub fn run(&self, actor: &str, script: &str) -> String {
         succeed(&mut self.shell(actor, script))
     }
 }
@@ -84,7 +83,11 @@ fn packages_install_start_upgrade_and_purge() {
     let Some(podman) = PodmanEngine::start("packages_install_start_upgrade_and_purge") else {
         return;
     };
-    let machines = Machines::boot(&fixture, &podman);
+    let machines = Machines::boot(
+        &fixture,
+        &ACTORS,
+        &format!("-v {}:/podman.sock", podman.socket().display()),
+    );
     let mut screens = ACTORS
         .map(|actor| Background::start(&mut machines.shell(actor, &fixture.screen("systemd", actor, actor))));
     let run_container = |name: &str| {
@@ -166,7 +169,7 @@ fn packages_install_start_upgrade_and_purge() {
 
     let state = "cd /var/lib/e2l; sha256sum */*.key peer/genesis.json; ls -d peer/data/ledger/CURRENT collector/spool";
     let kept = run(state);
-    let said = run("apt-get purge -y e2l e2l-peer e2l-collector");
+    let said = run("apt-get purge -y e2l e2l-peer e2l-collector e2l-portal");
     assert!(
         said.contains("/var/lib/e2l/peer has keys and records, and is kept"),
         "{said}"
