@@ -1,7 +1,7 @@
 //! Measures a container's runs in the unit of a tariff line.
 
 use super::units::{Counted, UnitDefinition};
-use crate::money::{Exact, whole};
+use crate::money::Exact;
 use billing_terms::Bills;
 use e2l_usage::{End, Integrator, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
 use num_bigint::BigInt;
@@ -58,21 +58,18 @@ impl Quantity {
     /// Converts the lowest and the highest quantity to the measure's unit. Paused time is multiplied by
     /// [`Measure::paused`].
     pub fn in_units(&self, measure: &Measure) -> (Exact, Exact) {
-        let of = |parts: Subunits| {
-            (whole(parts.running) + whole(parts.paused) * &measure.paused) / whole(measure.unit.divisor())
+        let of = |parts| {
+            Exact::new(
+                measure.weighted(parts),
+                measure.paused.denom() * measure.unit.divisor(),
+            )
         };
         (of(self.least), of(self.most))
     }
 
     /// Returns whether the lowest and the highest quantity differ.
     pub fn is_uncertain(&self, measure: &Measure) -> bool {
-        match self.least.paused == self.most.paused {
-            true => self.least.running != self.most.running,
-            false => {
-                let (least, most) = self.in_units(measure);
-                least != most
-            }
-        }
+        self.least != self.most && measure.weighted(self.least) != measure.weighted(self.most)
     }
 
     fn one() -> Self {
@@ -201,13 +198,16 @@ impl Measure {
             {
                 let part = Span { time, ..span };
                 let Quantity { least, most } = self.of_span(&integrator, part);
-                let amount = |sum: Subunits| {
-                    (self.paused.denom() * sum.running + self.paused.numer() * sum.paused) / time.length()
-                };
+                let amount = |sum| self.weighted(sum) / time.length();
                 parts.push((part, [least, most].map(amount)));
             }
         }
         parts
+    }
+
+    /// Adds running time and the billed part of paused time, both multiplied by the denominator of [`paused`](Self::paused).
+    fn weighted(&self, sum: Subunits) -> BigInt {
+        self.paused.denom() * sum.running + self.paused.numer() * sum.paused
     }
 
     /// Returns the meter that the unit counts, if any.
@@ -232,13 +232,13 @@ impl Measure {
     /// Returns the integrator of a life, in which the default limit takes the place of missing ones.
     fn integrator<'a>(&self, life: &Life, watch: &'a Watch) -> Integrator<'a> {
         let Some((meter, limit)) = self.meter().zip(self.default_limit) else {
-            return Integrator::of(life, watch);
+            return Integrator::of(life, watch, self.meter().as_slice());
         };
         let mut life = life.clone();
         for share in life.resources.iter_mut().flat_map(|(_, share)| share) {
             *share = share.or(meter, limit);
         }
-        Integrator::of(&life, watch)
+        Integrator::of(&life, watch, &[meter])
     }
 
     /// Returns the interval for which a run is billed, extended to the minimum duration.
@@ -319,6 +319,7 @@ fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, S
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::money::whole;
     use billing_terms::{Basis, Unit};
     use e2l_usage::{Uncertainty, Unknown};
 

@@ -8,7 +8,7 @@ use super::used::Used;
 use crate::collector::host::{Capacity, elapsed};
 use crate::collector::watch::{Watch, WatchIndex};
 use crate::interval::{Interval, merged};
-use crate::meters::{Meter, Missing};
+use crate::meters::{Meter, Missing, PerMeter};
 use crate::runs::life::{HostCap, Life};
 
 /// The running totals of one container's limits over time, from which the usage of any interval can be read.
@@ -16,6 +16,7 @@ use crate::runs::life::{HostCap, Life};
 pub struct Integrator<'a> {
     index: &'a WatchIndex,
     cap: HostCap,
+    is_read: PerMeter<bool>,
     /// The intervals with constant limits, sorted by start. The first begins at `i64::MIN`.
     stages: Vec<Stage>,
 }
@@ -49,8 +50,9 @@ pub struct Reading {
 }
 
 impl<'a> Integrator<'a> {
-    /// Builds the integrator for a container's [`Life`]. `watch` has the reports of its collector.
-    pub fn of(life: &Life, watch: &'a Watch) -> Self {
+    /// Builds the integrator for a container's [`Life`]. `watch` has the reports of its collector. All but
+    /// `meters` read zero.
+    pub fn of(life: &Life, watch: &'a Watch, meters: &[Meter]) -> Self {
         let index = watch.index();
         let unknown = merged(life.unknown_pauses.iter().map(|unknown| unknown.time).collect());
         let around = life
@@ -69,6 +71,7 @@ impl<'a> Integrator<'a> {
         let mut integrator = Self {
             index,
             cap: life.cap,
+            is_read: PerMeter::from_fn(|meter| meters.contains(&meter)),
             stages,
         };
         for (since, bounds) in cuts.iter().copied().zip(life.bounds_at(&cuts)) {
@@ -135,7 +138,7 @@ impl<'a> Integrator<'a> {
         let length = u128::from(time.end - time.start);
         let mut used = Used::default();
         (used.run.least, used.run.most) = (length, length);
-        for meter in Meter::ALL {
+        for meter in Meter::ALL.into_iter().filter(|meter| self.is_read[*meter]) {
             let (row, bound) = (meter.definition(), bounds[meter]);
             used.metered[meter] = bound.sum(host.get(row.capped_by), &time, self.cap);
             if bound.may_be_unlimited && row.missing != Missing::Zero {

@@ -68,7 +68,7 @@ impl Measured {
 impl Life {
     /// Measures the container's usage within a period. `watch` has the reports of its collector.
     pub fn measure(&self, period: Interval, watch: &Watch) -> Measured {
-        let (integrator, unknown) = (Integrator::of(self, watch), self.unknown_times());
+        let (integrator, unknown) = (Integrator::of(self, watch, &Meter::ALL), self.unknown_times());
         // A container engine may report overlapping runs. Their common time counts once.
         let runs = merged(
             self.runs

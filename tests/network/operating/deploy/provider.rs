@@ -6,8 +6,8 @@ use super::{Artefacts, SCREEN};
 use e2l_tests::{TIMEOUT, repository, succeed, wait_until};
 use std::process::Command;
 
-/// Returns a script of the README, which has at most five commands.
-fn script(number: usize) -> String {
+/// Returns a script of the README, which has at most so many commands.
+fn script(number: usize, commands: usize) -> String {
     let page = std::fs::read_to_string(repository().join("deploy/provider/README.md")).unwrap();
     let text = page
         .split("```sh\n")
@@ -17,7 +17,8 @@ fn script(number: usize) -> String {
         .next()
         .unwrap();
     assert!(
-        text.lines().all(|line| line.len() <= SCREEN.1) && text.replace("\\\n", "").lines().count() <= 5,
+        text.lines().all(|line| line.len() <= SCREEN.1)
+            && text.replace("\\\n", "").lines().count() <= commands,
         "{text}"
     );
     text.to_owned()
@@ -56,7 +57,7 @@ fn compose_leads_to_a_link_and_takes_a_backup() {
         return;
     };
     let project = Project(&fixture, "provider");
-    let printed = project.run(&format!("set -e; cd ..\n{}", script(2)));
+    let printed = project.run(&format!("set -e; cd ..\n{}", script(2, 5)));
     wait_for_container(&fixture, &printed, |path, secret| {
         let header = format!("Authorization: Bearer {secret}");
         succeed(Command::new("curl").args(["-s", "-H", &header, &format!("http://127.0.0.1:7800{path}")]))
@@ -77,13 +78,13 @@ fn compose_leads_to_a_link_and_takes_a_backup() {
 
 #[test]
 #[ignore = "long"]
-fn systemd_leads_to_a_link_and_takes_a_backup() {
-    let Some(fixture) = Artefacts::start("systemd_leads_to_a_link_and_takes_a_backup") else {
+fn systemd_leads_to_a_link_and_survives_a_lost_disk() {
+    let Some(fixture) = Artefacts::start("systemd_leads_to_a_link_and_survives_a_lost_disk") else {
         return;
     };
     let machines = Machines::boot(&fixture, &["provider"], "");
     let run = |script: &str| machines.run("provider", script);
-    let printed = run(&format!("cd {}\n{}", fixture.dist.display(), script(1)));
+    let printed = run(&format!("cd {}\n{}", fixture.dist.display(), script(1, 5)));
     assert!(
         printed
             .lines()
@@ -91,11 +92,12 @@ fn systemd_leads_to_a_link_and_takes_a_backup() {
             .unwrap()
             .starts_with("https://billing.example.org/#")
     );
-    wait_for_container(&fixture, &printed, |path, secret| {
+    let get = |path: &str, secret: &str| {
         run(&format!(
-            r"exec 3<>/dev/tcp/127.0.0.1/7800; printf 'GET {path} HTTP/1.0\r\nAuthorization: Bearer {secret}\r\n\r\n' >&3; cat <&3"
+            r"(exec 3<>/dev/tcp/127.0.0.1/7800; printf 'GET {path} HTTP/1.0\r\nAuthorization: Bearer {secret}\r\n\r\n' >&3; cat <&3) || true"
         ))
-    });
+    };
+    wait_for_container(&fixture, &printed, get);
     run(
         "ls /var/lib/e2l/portal/backups/*/customers.db; e2l doctor; e2l --network /var/lib/e2l/keys/network network token list",
     );
@@ -103,4 +105,18 @@ fn systemd_leads_to_a_link_and_takes_a_backup() {
         run("cd /var/lib/e2l; find portal ! -user e2l-portal -o -name 'admin*'; find keys -name signing.key"),
         ""
     );
+
+    // Without a backup, the portal takes one when it starts.
+    run("systemctl stop e2l-portal; rm -r /var/lib/e2l/portal/backups; systemctl start e2l-portal");
+    wait_until("a backup has the customer", TIMEOUT, || {
+        (run("cp -r /var/lib/e2l/portal/backups/2* /root/backup 2>/dev/null && echo taken || true").trim()
+            == "taken")
+            .then_some(())
+    });
+    run(&format!(
+        "cd /root\n{}systemctl stop e2l-portal e2l-collector e2l-peer; rm -r /var/lib/e2l/*\n{}",
+        script(3, 1),
+        script(4, 8)
+    ));
+    wait_for_container(&fixture, &printed, get);
 }

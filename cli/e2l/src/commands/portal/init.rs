@@ -124,8 +124,8 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         settings.display()
     );
     say!(
-        "Copy {} to offline storage: only it renews certificates.",
-        shell_quote(&keys)
+        "Keep a copy of the keys in {} offline: a restore needs them.",
+        shell_quote(&args.dir)
     );
     say!("next: start e2l-peer, e2l-collector and `e2l portal`, each in its directory");
     Ok(())

@@ -8,12 +8,14 @@ use crate::session::Session;
 use e2l_billing::focus::{self, Status};
 use e2l_billing::{Details, Statement, StatementFile, pack_proofs};
 use e2l_client::LedgerClient;
+use e2l_customers::CustomerFile;
 use e2l_ledger::event::logs::Recording;
 use e2l_portal::{BillFile, Proofs, ProvenAnswer};
 use e2l_query::{AccountQuestion, CheckedStatement, Reader};
 use e2l_reader::{RecordingSource, SharedPages, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The source of a [`FileReader`].
 pub(super) type FileSource = RecordingSource<SharedPages<SharedPages<LedgerClient>>>;
@@ -41,6 +43,8 @@ pub(super) struct FileReader<'a> {
     verifier: Verifier<FileSource>,
     shared: SharedPages<LedgerClient>,
     session: &'a Session,
+    /// Opened for the first buyer.
+    customers: Arc<Mutex<Option<CustomerFile>>>,
 }
 
 impl<'a> FileReader<'a> {
@@ -53,6 +57,7 @@ impl<'a> FileReader<'a> {
             verifier,
             shared,
             session,
+            customers: Arc::default(),
         })
     }
 
@@ -62,6 +67,7 @@ impl<'a> FileReader<'a> {
             verifier: self.verifier.of(source_of(&self.shared)),
             shared: self.shared.clone(),
             session: self.session,
+            customers: self.customers.clone(),
         }
     }
 
@@ -69,7 +75,9 @@ impl<'a> FileReader<'a> {
     pub async fn file(&self, checked: &CheckedStatement) -> CliResult<StatementFile> {
         let mut file = self.reader().file(checked).await?;
         if let Some(digest) = buyer_digest(&checked.statement) {
-            file.buyer = self.session.customers()?.get(digest)?;
+            let mut open = self.customers.lock().unwrap_or_else(PoisonError::into_inner);
+            let customers = open.take().map_or_else(|| self.session.customers(), Ok)?;
+            file.buyer = open.insert(customers).get(digest)?;
         }
         Ok(file)
     }
