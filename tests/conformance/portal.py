@@ -175,6 +175,7 @@ def from_link_to_acceptance(portal, customer, width):
         page.says("Write an amount above 0")
         page.find("input.amount").send_keys("\b\b\b\b500,5\n")
         page.says("of €1,500.50 used")
+        assert portal.api("GET", f"/customers/{customer}/preferences")["budget"] == "1500.50"
         page.check("overview")
 
         page.find("a[href='#/bills/1']").click()
@@ -202,12 +203,13 @@ def from_link_to_acceptance(portal, customer, width):
         until("the bill is downloaded", (ROOT / f"{customer}-1.html").exists)
         assert "only provider vouches" in e2l("verify", ROOT / f"{customer}-1.html", "--genesis", ROOT / "genesis.json", "--allow", "issuer-only")
 
+        portal.api("PUT", f"/customers/{customer}/preferences", {"budget": "99"})
         Select(page.find("select")).select_by_value("de")
         page.says("Rechnung 1", "8,81 €", "anerkannt")
         page.find("a.brand").click()
         page.says("Läuft gerade", "von 1.500,50 € verbraucht")
         page.check("german")
-        assert portal.api("GET", f"/customers/{customer}/preferences") == {"budget": "1500.50", "language": "de"}
+        until("the panel's budget stays", lambda: portal.api("GET", f"/customers/{customer}/preferences") == {"budget": "99", "language": "de"})
         complaints = [entry for entry in page.browser.get_log("browser") if entry["level"] == "SEVERE" and NETWORK_CHANGED not in entry["message"]]
         assert not complaints, complaints
 
@@ -256,11 +258,15 @@ class Mailbox:
     """An SMTP server that demands STARTTLS and a password."""
 
     def __init__(self, port, context):
-        self.mails = []
+        self.mails, self.full = [], "dingo@example.org"
         self.controller = Controller(
             self, hostname="127.0.0.1", port=port, tls_context=context, require_starttls=True, auth_required=True,
             authenticator=lambda *given: AuthResult(success=given[-1].password == b"pass word", handled=False),
         )
+
+    async def handle_RCPT(self, _server, _session, envelope, address, _options):
+        envelope.rcpt_tos.append(address)
+        return "452 The mailbox is full" if address == self.full else "250 OK"
 
     async def handle_DATA(self, _server, _session, envelope):
         self.mails.append((envelope.rcpt_tos, email.message_from_bytes(envelope.content, policy=email.policy.default)))
@@ -311,7 +317,10 @@ def messages():
         return float(re.search(rf"^e2l_portal_{name} (.*)$", text, re.MULTILINE)[1])
 
     # While no backup can be written, no bill leaves the portal.
-    e2l("customer", "add", "dingo", "--plan", "basic", "--from", str((LAST_DAY.replace(day=1) - datetime.timedelta(1)).replace(day=1)))
+    earlier = (LAST_DAY.replace(day=1) - datetime.timedelta(1)).replace(day=1)
+    e2l("customer", "add", "dingo", "--plan", "basic", "--from", str(earlier), "--email", "dingo@example.org")
+    e2l("customer", "end", "dingo", str(LAST_DAY + datetime.timedelta(1)))
+    e2l("customer", "add", "emu", "--plan", "basic", "--from", f"{MONTH}-01")
     with portal:
         until("the first backup is taken", lambda: portal.api("GET", "/status")["last_backup"])
         until("dingo's bill is overdue", lambda: metric("overdue_customers") >= 1)
@@ -325,18 +334,24 @@ def messages():
         assert [one["failures"] for one in portal.api("GET", "/deliveries")["items"]] == [0, 0]
     (ROOT / "backups/.unfinished").unlink()
 
-    # It closes the month by itself. Neither the mail server nor the receiver works.
+    # It closes the month by itself, but cannot write one of the bills.
     portal.settings = "month_end_day = 1\n" + portal.settings
+    (in_the_way := ROOT / f"bills/{MONTH}/coyote-1.html").mkdir(parents=True)
+    with portal:
+        until("the month-end fails", lambda: "coyote-1.html" in (portal.api("GET", "/status")["month_end_error"] or ""))
+    in_the_way.rmdir()
+
+    # Neither the mail server nor the receiver works.
     with portal:
         until("both channels fail", lambda: {one["channel"] for one in portal.api("GET", "/deliveries")["items"] if one["error"]} == {"mail", "webhook"})
-        until("all bills are in the journal", lambda: portal.send("GET", f"/api/v1/month-ends/{MONTH}/journal", portal.key)[1].count(",bill,") == 4)
-        until("the metrics follow", lambda: metric("waiting_deliveries") == 8 and metric("failing_deliveries") and not metric("overdue_customers"))
+        until("all bills are in the journal", lambda: portal.send("GET", f"/api/v1/month-ends/{MONTH}/journal", portal.key)[1].count(",bill,") == 5)
+        until("the metrics follow", lambda: metric("waiting_deliveries") >= 9 and metric("failing_deliveries") and not metric("overdue_customers"))
         assert "503 Service Unavailable" in " ".join(e2l("portal", "outbox").split())
 
     mailbox.controller.start()
     Receiver.status = 204
     with portal:
-        issued = Receiver.got("bill.issued", 4)
+        issued = Receiver.got("bill.issued", 5)
         assert issued[0] == {"customer": "alpaca", "bill": 1, "total": "8.81", "currency": "EUR"}, issued
         (mail,), _, _ = mailbox.to("alpaca", "Your bill 1"), mailbox.to("bison", "Ihre Rechnung 1"), mailbox.to("coyote", "Your bill 1")
         assert mail["To"].addresses[0].display_name == '<i>alpaca</i>, "Söhne" & Co' and mail["From"].addresses[0].display_name == "Müller <b>Hosting</b>"
@@ -360,13 +375,26 @@ def messages():
         mailbox.to("coyote", "100% of your budget")
 
         (stuck,) = until("only dingo's mail waits", lambda: len(waiting := portal.api("GET", "/deliveries")["items"]) == 1 and waiting[0]["error"] and waiting)
-        assert "no valid mail address" in stuck["error"]
-        e2l("customer", "change", "dingo", "--email", "dingo@example.org")
+        assert "mailbox is full" in stuck["error"] and not portal.api("GET", "/customers/dingo/links")["items"]
+        assert "has not sent a bill" in portal.api("POST", "/customers/dingo/erase", status=409)["error"]
+        mailbox.full = None
         e2l("portal", "outbox", "--retry")
         mailbox.to("dingo", "Your bill 1")
         until("nothing waits", lambda: not portal.api("GET", "/deliveries")["items"])
+        portal.api("POST", "/customers/dingo/erase")
+
+    # A cancelled bill is issued again only by a person, even if another bill is due.
+    e2l("statement", "cancel", "provider/coyote/1")
+    e2l("customer", "add", "fox", "--plan", "basic", "--from", f"{MONTH}-01")
+    with portal:
+        until("the month-end holds it back", lambda: "held bills back (1)" in (portal.api("GET", "/status")["month_end_error"] or ""))
+        assert [len(portal.api("GET", f"/bills?customer={name}")["items"]) for name in ["coyote", "fox"]] == [1, 1]
+        portal.api("POST", f"/month-ends/{MONTH}")
+        assert "It replaces bill 1" in mailbox.to("coyote", "Your bill 2")[0].get_body().get_content()
+        portal.send("POST", f"/api/v1/month-ends/{LAST_DAY + datetime.timedelta(1):%Y-%m}", portal.key)
+        assert not list(ROOT.glob("bills/*/.unfinished"))
     mailbox.controller.stop()
-    assert len(mailbox.mails) == 7, "each mail was sent once"
+    assert len(mailbox.mails) == 8, "each mail was sent once"
     assert secret not in portal.log.read_text() and "@example.org" not in portal.log.read_text()
 
 
@@ -408,6 +436,11 @@ def manage_customers(portal):
     assert secret.encode() not in stored.read_bytes() and portal.key.encode() not in stored.read_bytes()
     assert portal.send("GET", "/account", secret)[0] == 200
     assert "tax law" in portal.api("POST", "/customers/dingo/erase")["warnings"][0]
+    repeated = [
+        portal.send("POST", "/api/v1" + path, portal.key, body, {"Idempotency-Key": once})[1]
+        for path, body, once in [("/customers", new, "add"), ("/customers/dingo/charges", {"amount": "40.00", "text": "Migration"}, "charge")]
+    ]
+    assert "Zyxwv" not in str(repeated) and json.loads(repeated[1])["next_bill"] == [], repeated
     assert portal.send("GET", "/account", secret)[0] == 401 and b"Zyxwv" not in stored.read_bytes()
 
     reader = e2l("portal", "key", "create", "reader", "--read-only")
@@ -488,19 +521,25 @@ def api():
 
 
 def stall(*peers):
-    charge = ("POST", "/customers/alpaca/charges", {"amount": "40.00", "text": "Migration"})
+    writes = {
+        "/customers/alpaca/charges": {"amount": "40.00", "text": "Migration"},
+        "/customers/bison/bills/1/disputes/1/answer": {"text": "It is right"},
+    }
     with Portal() as portal:
-        portal.api("GET", "/customers/alpaca")
-        try:
-            for peer in peers:
-                os.kill(int(peer), signal.SIGSTOP)
-            for _ in range(2):
-                assert portal.api(*charge, 503, once="charge")["code"] == "unavailable"
-        finally:
-            for peer in peers:
-                os.kill(int(peer), signal.SIGCONT)
-        until("the charge is noted", lambda: portal.send("POST", "/api/v1" + charge[1], portal.key, charge[2], {"Idempotency-Key": "charge"})[0] == 201)
+        portal.close_month()
+        portal.api("POST", "/customers/bison/bills/1/disputes", {"line": 1, "reason": "Is it?"}, 201)
+        for path, body in writes.items():
+            try:
+                for peer in peers:
+                    os.kill(int(peer), signal.SIGSTOP)
+                for _ in range(2):
+                    assert portal.api("POST", path, body, 503, once=path)["code"] == "unavailable"
+            finally:
+                for peer in peers:
+                    os.kill(int(peer), signal.SIGCONT)
+            until("it is noted", lambda path=path, body=body: portal.send("POST", "/api/v1" + path, portal.key, body, {"Idempotency-Key": path})[0] < 300)
         assert len(portal.api("POST", "/customers/alpaca/credits", {"amount": "1.00", "text": "Later"}, 201)["next_bill"]) == 2
+        assert portal.api("GET", "/disputes")["items"][0]["answers"] == ["It is right"]
 
 
 def schemathesis():

@@ -4,7 +4,7 @@ import { h, nodes, quote } from "../../console/page/draw.js";
 import { bill } from "./bill.js";
 import { check } from "./checking.js";
 import { overview } from "./overview.js";
-import { request, takeSecret } from "./server.js";
+import { prefer, request, takeSecret } from "./server.js";
 import { errorText, LANGUAGES, moment, setLanguage, t } from "./texts.js";
 
 /** @import { Holder, Provider } from "./server.js" */
@@ -35,9 +35,8 @@ async function choose(language) {
   frame();
   show();
   if (!holder) return;
-  holder.preferences.language = language;
   // Mails follow this choice. If it is not kept, the page still has it.
-  await request("/preferences", "PUT", holder.preferences).catch(() => null);
+  await prefer({ language }).catch(() => null);
 }
 
 function frame() {

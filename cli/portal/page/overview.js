@@ -3,7 +3,7 @@ import { action } from "../../console/page/actions.js";
 import { bars } from "../../console/page/chart.js";
 import { folded, h, name, note, numbers, quote } from "../../console/page/draw.js";
 import { item, plan } from "./prices.js";
-import { request } from "./server.js";
+import { prefer } from "./server.js";
 import { date, groupName, moment, money, period, quantity, smallMoney, t, worded } from "./texts.js";
 
 /** @import { Context, Group, Summary, Sums } from "./server.js" */
@@ -71,9 +71,11 @@ function costs(answer) {
 
 /** @param {Overview} answer @param {Context} context */
 function bills({ bills, cost }, { backedUp }) {
-  const rows = bills.filter((bill) => bill.height <= backedUp).map((bill) =>
-    item([t("bill.title", { number: bill.number }), " ", state(bill)], [period(bill.first, bill.last)],
-      [money(bill.total, cost.currency), "\u00a0›"], "a", { href: `#/bills/${bill.number}` }));
+  const rows = bills.map((bill) => {
+    const [title, days, total] = [t("bill.title", { number: bill.number }), period(bill.first, bill.last), money(bill.total, cost.currency)];
+    if (bill.height > backedUp) return item(title, [days, t("bills.preparing")], total);
+    return item([title, " ", state(bill)], [days], [total, "\u00a0›"], "a", { href: `#/bills/${bill.number}` });
+  });
   return card(t("bills.title"), rows.length ? list(rows) : note(t("bills.none")));
 }
 
@@ -109,7 +111,7 @@ function budget({ cost: { currency, month_so_far: soFar, forecast } }, { holder,
   const input = h("input", { class: "amount", inputmode: "decimal", value, placeholder: currency, "aria-label": t("budget.title") });
   /** @param {string | null} budget */
   async function keep(budget) {
-    holder.preferences = await (await worded(request("/preferences", "PUT", { ...holder.preferences, budget }))).json();
+    holder.preferences = await worded(prefer({ budget }));
     await reload();
   }
   const button = action(t("budget.save"), () => keep(amountOf(input.value)));

@@ -24,6 +24,16 @@ export async function request(path, method = "GET", body) {
   throw new Error((await response?.json().catch(() => null))?.code ?? "unavailable");
 }
 
+/**
+ * Changes some preferences, and returns all. The provider's panel may have changed the others since the page was loaded.
+ * @param {Partial<Preferences>} change
+ * @returns {Promise<Preferences>}
+ */
+export async function prefer(change) {
+  const { preferences } = await (await request("")).json();
+  return (await request("/preferences", "PUT", { ...preferences, ...change })).json();
+}
+
 /** @typedef {{ budget: string | null, language: string | null }} Preferences */
 
 /**

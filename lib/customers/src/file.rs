@@ -153,7 +153,7 @@ impl CustomerFile {
             let transaction = connection.transaction()?;
             for (handle, value) in values {
                 let row = (value.digest(), handle, serde_json::to_string(value)?);
-                transaction.execute("INSERT INTO personal VALUES (?1, ?2, ?3)", row)?;
+                transaction.execute("INSERT OR IGNORE INTO personal VALUES (?1, ?2, ?3)", row)?;
             }
             Ok(transaction.commit()?)
         })
@@ -166,6 +166,10 @@ impl CustomerFile {
             for table in PERSONAL_TABLES {
                 transaction.execute(&format!("DELETE FROM {table} WHERE handle = ?1"), [handle])?;
             }
+            transaction.execute(
+                "UPDATE requests SET response = NULL WHERE coalesce(handle, ?1) = ?1",
+                [handle],
+            )?;
             transaction.execute("INSERT OR IGNORE INTO erased VALUES (?1)", [handle])?;
             transaction.commit()?;
             // Pages that were split earlier may still have copies of the rows.

@@ -11,7 +11,7 @@ const KEPT: i64 = 7 * 86_400_000_000_000;
 pub enum Attempt {
     /// It is new.
     First,
-    /// An attempt has begun, but none has finished.
+    /// An attempt has begun, but none has a response.
     Unfinished,
     /// It has this response.
     Finished(Vec<u8>),
@@ -20,13 +20,20 @@ pub enum Attempt {
 }
 
 impl CustomerFile {
-    /// Notes that a request begins, unless its `id` is known. `fingerprint` tells requests apart.
-    pub fn begin_request(&mut self, id: &str, fingerprint: &str, now: i64) -> Result<Attempt, FileError> {
+    /// Notes that a request begins, unless its `id` is known. `fingerprint` tells requests apart. Erasing a customer drops
+    /// the response, unless `handle` says that it is about another one.
+    pub fn begin_request(
+        &mut self,
+        id: &str,
+        fingerprint: &str,
+        handle: Option<&str>,
+        now: i64,
+    ) -> Result<Attempt, FileError> {
         self.write(|connection| {
             let transaction = connection.transaction()?;
             transaction.execute("DELETE FROM requests WHERE created < ?1", [now - KEPT])?;
-            let statement = "INSERT OR IGNORE INTO requests VALUES (?1, ?2, ?3, NULL, NULL)";
-            let is_new = transaction.execute(statement, params![id, fingerprint, now])? > 0;
+            let statement = "INSERT OR IGNORE INTO requests VALUES (?1, ?2, ?3, ?4, NULL, NULL)";
+            let is_new = transaction.execute(statement, params![id, fingerprint, handle, now])? > 0;
             let query = "SELECT fingerprint, response FROM requests WHERE id = ?1";
             let (known, response): (String, Option<Vec<u8>>) =
                 transaction.query_one(query, [id], |row| row.try_into())?;

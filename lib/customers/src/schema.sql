@@ -14,7 +14,7 @@ CREATE INDEX IF NOT EXISTS links_by_handle ON links (handle);
 CREATE INDEX IF NOT EXISTS links_by_expiry ON links (expires);
 CREATE TABLE IF NOT EXISTS preferences (handle TEXT PRIMARY KEY, budget TEXT, language TEXT) STRICT;
 CREATE TABLE IF NOT EXISTS requests (
-    id TEXT PRIMARY KEY, fingerprint TEXT NOT NULL, created INTEGER NOT NULL, height INTEGER, response BLOB
+    id TEXT PRIMARY KEY, fingerprint TEXT NOT NULL, handle TEXT, created INTEGER NOT NULL, height INTEGER, response BLOB
 ) STRICT;
 CREATE INDEX IF NOT EXISTS requests_by_age ON requests (created);
 -- A delivered message stays for a while without `due`, so that it is not added again.

@@ -358,7 +358,7 @@ pub async fn send_message(
     require_valid(request(session, call_of(&message)?).await?, &message)
 }
 
-/// Like [`send_message`], but a repetition with the same nonce and height is the same transaction.
+/// Like [`send_message`], but a repetition with the same origin is the same transaction.
 ///
 /// # Errors
 /// As for [`send_message`].
@@ -366,8 +366,11 @@ pub async fn send_message_once(
     session: &Session,
     name: &TariffName,
     deed: TariffAction,
-    origin: ([u8; 16], u64),
+    origin: Option<e2l_portal::Origin>,
 ) -> CliResult<()> {
+    let Some(origin) = origin.map(|origin| (origin.nonce, origin.height)) else {
+        return send_message(session, name, deed).await.map(drop);
+    };
     let message = message_about(name, deed);
     require_valid(request_once(session, call_of(&message)?, origin).await?, &message).map(drop)
 }

@@ -169,7 +169,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         } => (statement, Reply::Answer { line, text }),
         StatementCommand::Withdraw(LineArgs { statement, line }) => (statement, Reply::Withdraw { line }),
     };
-    reply(session, &name, said).await?;
+    reply(session, &name, said, None).await?;
     note_state(session, &name, "").await
 }
 

@@ -26,6 +26,8 @@ pub enum Override {
     Outage,
     /// Issue an account's statement although its bill shows other customers' containers
     Disclosure,
+    /// Erase a customer whose last bill the portal has not sent
+    UnsentBill,
     /// Found a network without other actors. Then only you vouch for its bills
     SoleFounder,
     /// Make the quorum depend on peers that do not answer. If they are gone for good, the ledger stops for ever

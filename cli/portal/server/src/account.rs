@@ -198,7 +198,7 @@ async fn reply(portal: Portal, Link { handle, .. }: Link, number: u32, reply: Re
                 return Err(Problem::new(Code::Refused, "", ""));
             }
             portal
-                .reply(&handle, number, reply)
+                .reply(&handle, number, reply, None)
                 .map(|()| StatusCode::NO_CONTENT)
         })
         .await

@@ -77,6 +77,8 @@ pub struct Origin {
     pub nonce: [u8; 16],
     /// The height at which it was first signed.
     pub height: u64,
+    /// The secret salt of its personal text.
+    pub salt: [u8; 16],
 }
 
 /// The proofs of an answer. Its JSON is the text, or the reason why there is none.
@@ -192,13 +194,14 @@ pub trait Backend: Send + Sync + 'static {
     fn change(&self, change: Change) -> Result<Changed>;
 
     /// Notes a charge or a credit for an account's next bill.
-    fn charge(&self, handle: &str, charge: Extra, origin: Origin) -> Result<()>;
+    fn charge(&self, handle: &str, charge: Extra, origin: Option<Origin>) -> Result<()>;
 
     /// Sends a message about a bill.
-    fn reply(&self, handle: &str, number: u32, reply: Reply) -> Result<()>;
+    fn reply(&self, handle: &str, number: u32, reply: Reply, origin: Option<Origin>) -> Result<()>;
 
-    /// Reviews the end of a month such as `2026-12`. With a directory, it issues the bills and writes them there.
-    fn month_end(&self, month: &str, directory: Option<&Path>) -> Result<MonthEnd>;
+    /// Reviews the end of a month such as `2026-12`. With a directory, it issues the bills and writes them there. Those of
+    /// the `cancelled` accounts are held back.
+    fn month_end(&self, month: &str, directory: Option<&Path>, cancelled: &[String]) -> Result<MonthEnd>;
 
     /// Writes a backup of the ledger and the customers' file into a new directory. Returns its height.
     fn back_up(&self, directory: &Path) -> Result<u64>;

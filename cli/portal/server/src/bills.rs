@@ -1,6 +1,6 @@
 //! What the page, the API and the mails do with a bill. All of it blocks.
 
-use crate::backend::Reply;
+use crate::backend::{Origin, Reply};
 use crate::problem::{Code, Problem, Result};
 use crate::state::Shared;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -82,7 +82,13 @@ impl Shared {
         Ok((headers, self.bill_file(handle, number)?).into_response())
     }
 
-    pub(crate) fn reply(&self, handle: &str, number: u32, reply: Reply) -> Result<()> {
+    pub(crate) fn reply(
+        &self,
+        handle: &str,
+        number: u32,
+        reply: Reply,
+        origin: Option<Origin>,
+    ) -> Result<()> {
         self.bill(handle, number)?;
         if let Reply::Dispute { reason: text, .. } | Reply::Answer { text, .. } = &reply
             && !is_text(text)
@@ -93,7 +99,7 @@ impl Shared {
                 "shorten it",
             ));
         }
-        let sent = self.backend.reply(handle, number, reply);
+        let sent = self.backend.reply(handle, number, reply, origin);
         self.changed(Some(handle));
         sent
     }

@@ -103,7 +103,7 @@ fn a_panel_manages_customers_and_a_link_shows_nothing_of_others() {
 
 #[test]
 #[ignore = "long"]
-fn a_charge_that_is_repeated_while_the_ledger_stands_still_is_noted_once() {
+fn a_write_that_is_repeated_while_the_ledger_stands_still_is_noted_once() {
     let provider = provider(3);
     use_portal(
         &provider,

@@ -4,13 +4,16 @@ use crate::commands::billing::accounts;
 use crate::error::{CliError, CliResult};
 use crate::output::{Column, Listing, Table};
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_billing::Record;
+use e2l_customers::{CustomerFile, Delivery, Notice};
+use e2l_query::BillSummary;
 use serde_json::json;
 
 /// Erases a customer from the customers' file. Returns its account.
 ///
 /// # Errors
-/// Its last bill is not issued, the file lacks it, or no peer answers.
+/// Its last bill is not issued or sent, the file lacks it, or no peer answers.
 pub async fn erase(session: &Session, handle: &str) -> CliResult<Record> {
     let accounts = accounts::read(session, session.actor()).await?;
     let (record, mut file) = (accounts::find(&accounts, handle)?, session.customers()?);
@@ -51,6 +54,12 @@ pub async fn erase(session: &Session, handle: &str) -> CliResult<Record> {
             "name the file that has them with E2L_CUSTOMERS",
         ));
     }
+    if has_unsent_bill(record, &file)? && !session.allows(Override::UnsentBill) {
+        return Err(CliError::refused(
+            format!("the portal has not sent a bill of {handle} yet, and could not afterwards"),
+            "wait until `e2l portal outbox` no longer lists it, dismiss it there, or add --allow unsent-bill",
+        ));
+    }
     file.erase(handle)?;
     session.note(&format!(
         "{handle} is erased from {}. Your backups and the CSV files that you import keep it until you delete them.",
@@ -63,6 +72,14 @@ pub async fn erase(session: &Session, handle: &str) -> CliResult<Record> {
         );
     }
     Ok(record.clone())
+}
+
+fn has_unsent_bill(record: &Record, file: &CustomerFile) -> CliResult<bool> {
+    let newest = BillSummary::all(record).pop().map(|bill| bill.height);
+    let is_unseen = file.announced_height()?.is_some_and(|seen| Some(seen) < newest);
+    let is_own =
+        |one: &Delivery| one.handle == record.name.name && matches!(one.notice, Notice::Issued { .. });
+    Ok(is_unseen || file.undelivered()?.iter().any(is_own))
 }
 
 pub(super) async fn run(session: &Session, handle: &str) -> CliResult<()> {

@@ -175,20 +175,27 @@ impl Backend for SessionBackend {
         })?
     }
 
-    fn charge(&self, handle: &str, charge: Extra, Origin { nonce, height }: Origin) -> Result<(), Problem> {
+    fn charge(&self, handle: &str, charge: Extra, origin: Option<Origin>) -> Result<(), Problem> {
         let (name, deed) = (self.name(handle), TariffAction::Charge(charge));
-        self.run(async |session| send_message_once(session, &name, deed, (nonce, height)).await)
+        self.run(async |session| send_message_once(session, &name, deed, origin).await)
     }
 
-    fn reply(&self, handle: &str, number: u32, reply: Reply) -> Result<(), Problem> {
-        self.run(async |session| statement::reply(session, &self.statement(handle, number), reply).await)
+    fn reply(&self, handle: &str, number: u32, reply: Reply, origin: Option<Origin>) -> Result<(), Problem> {
+        self.run(async |session| {
+            statement::reply(session, &self.statement(handle, number), reply, origin).await
+        })
     }
 
-    fn month_end(&self, month: &str, directory: Option<&Path>) -> Result<MonthEnd, Problem> {
+    fn month_end(
+        &self,
+        month: &str,
+        directory: Option<&Path>,
+        cancelled: &[String],
+    ) -> Result<MonthEnd, Problem> {
         let month = month
             .parse()
             .map_err(|why: String| Problem::new(Code::Malformed, why, "correct it"))?;
-        self.run(async |session| month_end::report(session, month, directory).await)
+        self.run(async |session| month_end::report(session, month, directory, cancelled).await)
     }
 
     fn back_up(&self, directory: &Path) -> Result<u64, Problem> {

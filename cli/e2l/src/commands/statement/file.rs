@@ -82,6 +82,22 @@ impl<'a> FileReader<'a> {
         Ok(file)
     }
 
+    /// Renders a bill for its customer, unless it would lack the buyer.
+    pub async fn page(&self, checked: &CheckedStatement) -> CliResult<String> {
+        let (file, handle) = (self.file(checked).await?, &checked.record.name.name);
+        let lacks_buyer = buyer_digest(&checked.statement).is_some() && file.buyer.is_none();
+        if lacks_buyer && !self.session.customers()?.is_erased(handle)? {
+            return Err(CliError::refused(
+                format!(
+                    "{} is issued, but its buyer is not in your customers' file",
+                    checked.statement.name()
+                ),
+                "restore that file, or name it with E2L_CUSTOMERS",
+            ));
+        }
+        Ok(checked.to_html(&file))
+    }
+
     pub fn reader(&self) -> Reader<'_, FileSource> {
         Reader {
             verifier: &self.verifier,
@@ -119,7 +135,7 @@ pub async fn bill_file(session: &Session, name: &StatementName) -> CliResult<Bil
     let checked = source.reader().check(&name.tariff, name.number).await?;
     verdict::refuse_false(&checked.verdict, &name.to_string())?;
     Ok(BillFile {
-        html: checked.to_html(&source.file(&checked).await?),
+        html: source.page(&checked).await?,
         is_private: source.is_private(),
     })
 }

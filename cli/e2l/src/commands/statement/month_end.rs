@@ -7,7 +7,7 @@ mod drafts;
 mod journal;
 mod review;
 
-use super::file::{FileReader, buyer_digest};
+use super::file::FileReader;
 use super::issue::Purpose;
 use super::verdict;
 use crate::commands::billing::{EndArgs, accounts, agreed_tariffs};
@@ -47,25 +47,34 @@ pub(super) async fn run(
             return Err(CliError::usage("the bills need a directory", "add --out bills/"));
         }
     };
-    let (bills, report) = close(session, end, directory).await?;
+    let (bills, report) = close(session, end, directory, &[]).await?;
     match directory {
         None => review::print(session, &report, &bills),
         Some(directory) => review::print_result(session, &report, &bills, directory),
     }
 }
 
-/// Reviews the end of a month. With a directory, it issues the bills and writes them there.
+/// Reviews the end of a month. With a directory, it issues the bills and writes them there. Those of the `cancelled`
+/// accounts are held back.
 ///
 /// # Errors
 /// There is no customer, the month has not ended, the directory cannot be written, or no peer answers.
-pub async fn report(session: &Session, month: Month, directory: Option<&Path>) -> CliResult<MonthEnd> {
-    Ok(close(session, &EndArgs::of_month(month), directory).await?.1)
+pub async fn report(
+    session: &Session,
+    month: Month,
+    directory: Option<&Path>,
+    cancelled: &[String],
+) -> CliResult<MonthEnd> {
+    Ok(close(session, &EndArgs::of_month(month), directory, cancelled)
+        .await?
+        .1)
 }
 
 async fn close(
     session: &Session,
     end: &EndArgs,
     directory: Option<&Path>,
+    cancelled: &[String],
 ) -> CliResult<(Vec<Bill>, MonthEnd)> {
     let records = agreed_tariffs(session, session.actor(), None).await?;
     if records.is_empty() {
@@ -80,6 +89,14 @@ async fn close(
         tried.map_err(|error| CliError::file("write to", directory, &error))?;
     }
     let mut bills = drafts::prepare(session, &records, end).await?;
+    for bill in &mut bills {
+        if bill.stage == Stage::Ready && cancelled.contains(&bill.tariff.name) {
+            bill.hold(CliError::refused(
+                "its last bill is cancelled",
+                "correct the account, and close the month by hand",
+            ));
+        }
+    }
     let Some(directory) = directory else {
         let mut report = review::report(&bills);
         report
@@ -165,7 +182,7 @@ async fn write(session: &Session, records: &[Record], bills: &mut [Bill], direct
         } else {
             FileReader::new(session)?
         };
-        match page(session, &source, record, number).await {
+        match page(&source, record, number).await {
             Ok(page) => replace_file(&path, page.as_bytes()),
             Err(error) => bill.hold_unless_fatal(error),
         }
@@ -178,7 +195,7 @@ async fn write(session: &Session, records: &[Record], bills: &mut [Bill], direct
     Ok(())
 }
 
-async fn page(session: &Session, source: &FileReader<'_>, record: &Record, number: u32) -> CliResult<String> {
+async fn page(source: &FileReader<'_>, record: &Record, number: u32) -> CliResult<String> {
     let checked = source.reader().check(&record.name, number).await?;
     let name = checked.statement.name();
     if checked.verdict.is_false() {
@@ -187,13 +204,5 @@ async fn page(session: &Session, source: &FileReader<'_>, record: &Record, numbe
             format!("run `e2l statement cancel {name}`, and then this command again"),
         ));
     }
-    let file = source.file(&checked).await?;
-    let has_details = buyer_digest(&checked.statement).is_some();
-    if has_details && file.buyer.is_none() && !session.customers()?.is_erased(&record.name.name)? {
-        return Err(CliError::refused(
-            format!("{name} is issued, but its buyer is not in your customers' file"),
-            "restore that file, or name it with E2L_CUSTOMERS",
-        ));
-    }
-    Ok(checked.to_html(&file))
+    source.page(&checked).await
 }

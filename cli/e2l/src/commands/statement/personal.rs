@@ -8,7 +8,12 @@ use e2l_billing::{Record, TariffName};
 use e2l_customers::salted;
 
 /// Returns what the ledger gets of a dispute's reason or answer. For an account that is a digest, whose text is stored.
-pub(super) async fn concealed(session: &Session, name: &TariffName, text: &str) -> CliResult<String> {
+pub(super) async fn concealed(
+    session: &Session,
+    name: &TariffName,
+    text: &str,
+    salt: Option<[u8; 16]>,
+) -> CliResult<String> {
     let summary = live_reader(session)?.of(name).summary().await?;
     if summary.is_none_or(|summary| summary.account.is_none()) {
         return Ok(text.to_owned());
@@ -19,7 +24,8 @@ pub(super) async fn concealed(session: &Session, name: &TariffName, text: &str) 
             "shorten it",
         ));
     }
-    let (value, mut file) = (salted(text), session.customers()?);
+    let (mut value, mut file) = (salted(text), session.customers()?);
+    value.salt = salt.map_or(value.salt, hex::encode);
     if file.is_erased(&name.name)? {
         return Err(CliError::refused(
             format!("{} was erased, so its texts cannot be kept", name.name),

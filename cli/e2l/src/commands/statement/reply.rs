@@ -2,31 +2,40 @@
 
 use super::file::FileReader;
 use super::{StatementName, personal, verdict};
-use crate::commands::billing::{live_reader, send_message};
+use crate::commands::billing::{live_reader, send_message, send_message_once};
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
 use crate::session::Session;
 use e2l_billing::contract::TariffAction;
 use e2l_billing::{BillingError, Pricing, State, Statement};
-use e2l_portal::Reply;
+use e2l_portal::{Origin, Reply};
 use e2l_query::{Outcome, Verdict};
 
 /// Sends a reply. An acceptance is passed on for a customer who has seen the verdict, unless that is "not valid".
 ///
 /// # Errors
 /// The billing contract rejects the message, or no peer answers.
-pub async fn reply(session: &Session, name: &StatementName, reply: Reply) -> CliResult<()> {
+pub async fn reply(
+    session: &Session,
+    name: &StatementName,
+    reply: Reply,
+    origin: Option<Origin>,
+) -> CliResult<()> {
     let (statement, concealed) = (name.number, async |text: &str| {
-        personal::concealed(session, &name.tariff, text).await
+        personal::concealed(session, &name.tariff, text, origin.map(|origin| origin.salt)).await
     });
     let deed = match reply {
         Reply::Accept => {
             let record = live_reader(session)?.of(&name.tariff).record().await?;
-            if let Some(state @ (State::Disputed(_) | State::Accepted)) = record.state_of(statement) {
-                return Err(CliError::refused(
-                    format!("{name} is {state}"),
-                    "accept a bill once, and after its disputes are answered or withdrawn",
-                ));
+            match record.state_of(statement) {
+                Some(State::Accepted) => return Ok(()),
+                Some(state @ State::Disputed(_)) => {
+                    return Err(CliError::refused(
+                        format!("{name} is {state}"),
+                        "accept it after its disputes are answered or withdrawn",
+                    ));
+                }
+                _ => {}
             }
             let waive = |verdict: &mut Verdict| {
                 let is_invalid = verdict.outcome() == Outcome::Invalid;
@@ -50,7 +59,7 @@ pub async fn reply(session: &Session, name: &StatementName, reply: Reply) -> Cli
         },
         Reply::Withdraw { line } => TariffAction::Withdraw { statement, line },
     };
-    send_message(session, &name.tariff, deed).await.map(drop)
+    send_message_once(session, &name.tariff, deed, origin).await
 }
 
 /// Accepts a statement if its verdict is valid after `waive`, and withdraws its answered disputes.

@@ -1,5 +1,6 @@
 //! Bills and their disputes.
 
+use super::idempotency::{Once, origin};
 use super::paging::{Page, Paging};
 use crate::backend::Reply;
 use crate::bills::NewDispute;
@@ -173,10 +174,10 @@ async fn get_bill_file(State(portal): State<Portal>, Path(of): Path<OfBill>) -> 
         .await
 }
 
-async fn reply(portal: Portal, of: OfBill, reply: Reply) -> Result<Json<Bill>> {
+async fn reply(portal: Portal, of: OfBill, once: Once, reply: Reply) -> Result<Json<Bill>> {
     portal
         .reading(&of.customer.clone(), move |portal| {
-            portal.reply(&of.customer, of.number, reply)?;
+            portal.reply(&of.customer, of.number, reply, origin(portal, once)?)?;
             current(portal, &of)
         })
         .await
@@ -184,14 +185,14 @@ async fn reply(portal: Portal, of: OfBill, reply: Reply) -> Result<Json<Bill>> {
 
 /// Passes on that the customer accepts a bill. It cannot be cancelled afterwards.
 #[utoipa::path(post, path = "/customers/{customer}/bills/{number}/accept", tag = "bills", params(OfBill), responses((status = 200, body = Bill)))]
-async fn accept_bill(State(portal): State<Portal>, Path(of): Path<OfBill>) -> Result<Json<Bill>> {
-    reply(portal, of, Reply::Accept).await
+async fn accept_bill(State(portal): State<Portal>, once: Once, Path(of): Path<OfBill>) -> Result<Json<Bill>> {
+    reply(portal, of, once, Reply::Accept).await
 }
 
 /// Cancels a customer's last bill, unless it is accepted. The next one covers its period.
 #[utoipa::path(post, path = "/customers/{customer}/bills/{number}/cancel", tag = "bills", params(OfBill), responses((status = 200, body = Bill)))]
-async fn cancel_bill(State(portal): State<Portal>, Path(of): Path<OfBill>) -> Result<Json<Bill>> {
-    reply(portal, of, Reply::Cancel).await
+async fn cancel_bill(State(portal): State<Portal>, once: Once, Path(of): Path<OfBill>) -> Result<Json<Bill>> {
+    reply(portal, of, once, Reply::Cancel).await
 }
 
 /// An open dispute of one line.
@@ -276,10 +277,14 @@ async fn list_disputes(
 #[utoipa::path(post, path = "/customers/{customer}/bills/{number}/disputes", tag = "bills", params(OfBill), request_body = NewDispute, responses((status = 201, body = Bill)))]
 async fn add_dispute(
     State(portal): State<Portal>,
+    once: Once,
     Path(of): Path<OfBill>,
     Object(dispute): Object<NewDispute>,
 ) -> Result<(StatusCode, Json<Bill>)> {
-    Ok((StatusCode::CREATED, reply(portal, of, dispute.into()).await?))
+    Ok((
+        StatusCode::CREATED,
+        reply(portal, of, once, dispute.into()).await?,
+    ))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -294,19 +299,21 @@ struct Answer {
 #[utoipa::path(post, path = "/customers/{customer}/bills/{number}/disputes/{line}/answer", tag = "bills", params(OfBill, OfLine), request_body = Answer, responses((status = 200, body = Bill)))]
 async fn answer_dispute(
     State(portal): State<Portal>,
+    once: Once,
     Path(of): Path<OfBill>,
     Path(OfLine { line }): Path<OfLine>,
     Object(Answer { text }): Object<Answer>,
 ) -> Result<Json<Bill>> {
-    reply(portal, of, Reply::Answer { line, text }).await
+    reply(portal, of, once, Reply::Answer { line, text }).await
 }
 
 /// Passes on that the customer withdraws a dispute.
 #[utoipa::path(delete, path = "/customers/{customer}/bills/{number}/disputes/{line}", tag = "bills", params(OfBill, OfLine), responses((status = 200, body = Bill)))]
 async fn withdraw_dispute(
     State(portal): State<Portal>,
+    once: Once,
     Path(of): Path<OfBill>,
     Path(OfLine { line }): Path<OfLine>,
 ) -> Result<Json<Bill>> {
-    reply(portal, of, Reply::Withdraw { line }).await
+    reply(portal, of, once, Reply::Withdraw { line }).await
 }

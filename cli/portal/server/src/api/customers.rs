@@ -1,15 +1,15 @@
 //! Plans and customers: all that `e2l customer` does.
 
 use super::OfCustomer;
-use super::idempotency::Repeatable;
+use super::idempotency::{Once, origin};
 use super::paging::{Page, Paging};
-use crate::backend::{Change, Origin};
+use crate::backend::Change;
 use crate::guard::Object;
 use crate::preferences::{Preferences, check_amount};
 use crate::problem::{Code, Problem, Result};
 use crate::state::{Portal, Shared};
 use axum::body::Bytes;
-use axum::extract::{Extension, Path, Query, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
@@ -312,14 +312,14 @@ fn refused(error: &str) -> Problem {
 #[utoipa::path(post, path = "/customers", tag = "customers", request_body = Terms, responses((status = 201, body = Changed)))]
 async fn add_customer(
     State(portal): State<Portal>,
-    repeatable: Option<Extension<Repeatable>>,
+    once: Once,
     Object(mut terms): Object<Terms>,
 ) -> Result<(StatusCode, Json<Changed>)> {
     let handle = terms
         .customer
         .take()
         .ok_or_else(|| refused("`customer` is missing"))?;
-    let is_repeated = repeatable.is_some_and(|known| known.is_repeated);
+    let is_repeated = once.is_some_and(|known| known.is_repeated);
     let added = change(
         portal,
         None,
@@ -441,7 +441,7 @@ async fn erase_customer(State(portal): State<Portal>, Path(of): Path<OfCustomer>
 async fn note(
     portal: Portal,
     handle: String,
-    repeatable: Option<Extension<Repeatable>>,
+    once: Once,
     Amount { amount, text }: Amount,
     sign: &'static str,
 ) -> Result<(StatusCode, Json<Customer>)> {
@@ -449,24 +449,13 @@ async fn note(
         .blocking(move |portal| {
             check_amount("amount", &amount).map_err(|error| refused(&error.error))?;
             portal.record(&handle)?;
-            let height = portal.backend.height()?;
-            let origin = match repeatable {
-                Some(known) => Origin {
-                    nonce: known.nonce,
-                    height: portal.file.lock().first_height(&known.id, height)?,
-                },
-                None => Origin {
-                    nonce: rand::random(),
-                    height,
-                },
-            };
             let noted = portal.backend.charge(
                 &handle,
                 Extra {
                     text,
                     amount: format!("{sign}{amount}"),
                 },
-                origin,
+                origin(portal, once)?,
             );
             portal.changed(Some(&handle));
             noted?;
@@ -483,10 +472,10 @@ async fn note(
 async fn add_charge(
     State(portal): State<Portal>,
     Path(of): Path<OfCustomer>,
-    repeatable: Option<Extension<Repeatable>>,
+    once: Once,
     Object(amount): Object<Amount>,
 ) -> Result<(StatusCode, Json<Customer>)> {
-    note(portal, of.customer, repeatable, amount, "").await
+    note(portal, of.customer, once, amount, "").await
 }
 
 /// Notes a credit for the next bill. Its amount is above 0.
@@ -494,10 +483,10 @@ async fn add_charge(
 async fn add_credit(
     State(portal): State<Portal>,
     Path(of): Path<OfCustomer>,
-    repeatable: Option<Extension<Repeatable>>,
+    once: Once,
     Object(amount): Object<Amount>,
 ) -> Result<(StatusCode, Json<Customer>)> {
-    note(portal, of.customer, repeatable, amount, "-").await
+    note(portal, of.customer, once, amount, "-").await
 }
 
 #[derive(Serialize, ToSchema)]

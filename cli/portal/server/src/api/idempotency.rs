@@ -3,10 +3,11 @@
 //! A response can have a link or personal details. So it is stored encrypted, under a key that follows from the API key,
 //! which the portal does not keep.
 
+use crate::backend::Origin;
 use crate::problem::{Code, Problem, Result};
-use crate::state::Portal;
+use crate::state::{Portal, Shared};
 use axum::body::{Bytes, to_bytes};
-use axum::extract::Request;
+use axum::extract::{Extension, Request};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::middleware::Next;
@@ -23,11 +24,24 @@ pub const MAX_KEY_BYTES: usize = 255;
 #[derive(Debug, Clone)]
 pub struct Repeatable {
     /// Its id in the customers' file.
-    pub id: String,
+    id: String,
     /// Whether an earlier attempt may have had an effect.
     pub is_repeated: bool,
-    /// A nonce that is the same in each attempt.
-    pub nonce: [u8; 16],
+    nonce: [u8; 16],
+    salt: [u8; 16],
+}
+
+/// The extractor of a request's idempotency key, if it has one.
+pub type Once = Option<Extension<Repeatable>>;
+
+/// Returns an origin that is the same in each attempt of a request. It blocks.
+pub fn origin(portal: &Shared, once: Once) -> Result<Option<Origin>> {
+    let Some(Extension(Repeatable { id, nonce, salt, .. })) = once else {
+        return Ok(None);
+    };
+    let height = portal.backend.height()?;
+    let height = portal.file.lock().first_height(&id, height)?;
+    Ok(Some(Origin { nonce, height, salt }))
 }
 
 /// Derives secrets from an API key and an idempotency key.
@@ -135,11 +149,18 @@ async fn attempt(
     next: Next,
 ) -> Result<Response> {
     let (own, now) = (id.to_owned(), portal.backend.now());
+    let about = request.uri().path().strip_prefix("/customers/");
+    let handle = about
+        .and_then(|rest| rest.split('/').next())
+        .filter(|handle| !handle.contains('%'))
+        .map(str::to_owned);
     let begin = portal.blocking(move |portal| {
-        Ok(portal
-            .file
-            .lock()
-            .begin_request(&own, &Digest(fingerprint).to_string(), now)?)
+        Ok(portal.file.lock().begin_request(
+            &own,
+            &Digest(fingerprint).to_string(),
+            handle.as_deref(),
+            now,
+        )?)
     });
     let is_repeated = match begin.await? {
         Attempt::First => false,
@@ -157,14 +178,14 @@ async fn attempt(
             ));
         }
     };
-    let (id, nonce) = (
-        id.to_owned(),
-        fingerprint.first_chunk().copied().unwrap_or_default(),
-    );
+    let (id, half) = (id.to_owned(), |secret: [u8; 32]| {
+        secret.first_chunk().copied().unwrap_or_default()
+    });
     request.extensions_mut().insert(Repeatable {
         id: id.clone(),
         is_repeated,
-        nonce,
+        nonce: half(fingerprint),
+        salt: half(secrets.derive(b"salt")),
     });
     let (head, body) = next.run(request).await.into_parts();
     let body = to_bytes(body, usize::MAX).await.map_err(Problem::internal)?;

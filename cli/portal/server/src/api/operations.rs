@@ -62,7 +62,9 @@ async fn review_month(State(portal): State<Portal>, Path(of): Path<OfMonth>) -> 
     let month = of.checked()?;
     // No account has an empty handle, so this is the turn of all reviews.
     portal
-        .reading("", move |portal| portal.backend.month_end(&month, None).map(Json))
+        .reading("", move |portal| {
+            portal.backend.month_end(&month, None, &[]).map(Json)
+        })
         .await
 }
 
@@ -71,7 +73,7 @@ async fn review_month(State(portal): State<Portal>, Path(of): Path<OfMonth>) -> 
 async fn close_month(State(portal): State<Portal>, Path(of): Path<OfMonth>) -> Result<Json<MonthEnd>> {
     let month = of.checked()?;
     portal
-        .blocking(move |portal| portal.close_month(&month).map(Json))
+        .blocking(move |portal| portal.close_month(&month, &[]).map(Json))
         .await
 }
 

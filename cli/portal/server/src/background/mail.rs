@@ -6,6 +6,7 @@ use crate::problem::{Code, Problem};
 use crate::settings::{MailSettings, MailTls, Settings, is_loopback};
 use crate::state::Shared;
 use crate::texts::Language;
+use e2l_billing::State;
 use e2l_customers::{Customer, Delivery, Link, Notice};
 use lettre::message::header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue};
 use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
@@ -102,7 +103,7 @@ fn content(
             total,
             currency,
         } => {
-            let (_, summary) = portal.released(handle, *bill)?;
+            let (record, summary) = portal.released(handle, *bill)?;
             if summary.state == "cancelled" {
                 return Ok(None);
             }
@@ -112,7 +113,11 @@ fn content(
                 .dates
                 .due
                 .map(|day| language.text("mail.bill.due", &[("day", &language.day(&day))]));
+            let replaced = (bill - 1).to_string();
+            let replaces = (record.state_of(bill - 1) == Some(State::Cancelled))
+                .then(|| language.text("mail.bill.replaces", &[("number", &replaced)]));
             let values = vec![
+                ("replaces", replaces.unwrap_or_default()),
                 ("total", language.money(total, currency)),
                 ("first", language.day(&summary.dates.first)),
                 ("last", language.day(&summary.dates.last)),
@@ -157,12 +162,25 @@ fn content(
     })
 }
 
-fn message(portal: &Shared, from: &Mailbox, delivery: &Delivery) -> Result<Option<Message>, Problem> {
+/// Returns a mail, and the id of its link.
+fn message(
+    portal: &Shared,
+    from: &Mailbox,
+    delivery: &Delivery,
+) -> Result<Option<(Message, String)>, Problem> {
     let (handle, now) = (&delivery.handle, portal.backend.now());
     let record = portal.record(handle)?;
-    let details = Customer::of(&record, &portal.file.lock(), now)?.details;
+    let Customer { details, state, .. } = Customer::of(&record, &portal.file.lock(), now)?;
+    // Somebody must hear of a bill: the customer, or else the provider's panel.
+    let is_needed = matches!(delivery.notice, Notice::Issued { .. }) && portal.background.webhook.is_none();
+    if details.email.is_empty() && !is_needed {
+        return Ok(None);
+    }
     let address = details.email.parse().map_err(|_| {
-        let next = format!("give it one with `e2l customer change {handle} --email ADDRESS`");
+        let next = match state {
+            "ended" => "send the bill yourself, and dismiss this".to_owned(),
+            _ => format!("give it one with `e2l customer change {handle} --email ADDRESS`"),
+        };
         Problem::new(Code::Refused, "the customer has no valid mail address", &next)
     })?;
     let language = portal
@@ -216,20 +234,24 @@ fn message(portal: &Shared, from: &Mailbox, delivery: &Delivery) -> Result<Optio
         }
     };
     built
-        .map(Some)
+        .map(|message| Some((message, link.id)))
         .map_err(|error| Problem::new(Code::Refused, error, "correct the customer's name and address"))
 }
 
 /// Sends a mail. It blocks.
 pub fn send(portal: &Shared, delivery: &Delivery) -> Result<(), Failure> {
     if let Some(Mailer { from, transport }) = &portal.background.mailer
-        && let Some(message) = message(portal, from, delivery)?
+        && let Some((message, link)) = message(portal, from, delivery)?
+        && let Err(error) = transport.send(&message)
     {
-        transport.send(&message).map_err(|error| Failure {
-            // 55x refuses this recipient or this mail. Anything else, such as a wrong password, concerns all.
-            is_of_channel: error.status().is_none_or(|code| u16::from(code) / 10 != 55),
+        // The next attempt has another link.
+        let revoked = portal.file.lock().revoke_links(&delivery.handle, Some(&link));
+        revoked.map_err(Problem::from)?;
+        return Err(Failure {
+            // These refuse this recipient or this mail. Anything else, such as a wrong password, concerns all.
+            is_of_channel: !matches!(error.status().map(u16::from), Some(450..=452 | 550..=559)),
             error: error.to_string(),
-        })?;
+        });
     }
     Ok(())
 }
