@@ -168,7 +168,7 @@ class Page:
 def from_link_to_acceptance(portal, customer, width):
     link = portal.link(customer)
     with Page(link, width) as page:
-        page.says(f'<i>{customer}</i>, "Söhne" & Co', "Müller <b>Hosting</b>", f"{customer}-server", "€3.60 / hour", "Your prices change on", "until then €0.001")
+        page.says(f'<i>{customer}</i>, "Söhne" & Co', "Müller <b>Hosting</b>", f"{customer}-server", "€3.60 / hour", "Bill 1 of €8.81 is due on", "Your prices change on", "until then €0.001")
         assert link.split("#")[1] not in page.browser.current_url and not page.browser.get_cookies()
         assert page.find("header img").get_property("naturalWidth") == 20
         page.find("input.amount").send_keys("1.500\n")
@@ -191,6 +191,11 @@ def from_link_to_acceptance(portal, customer, width):
         page.browser.refresh()
         page.says("Es waren drei Läufe", "answered")
         page.check("bill")
+        page.find(".thread input").send_keys("which three?\n")
+        page.says("You: which three?")
+        portal.api("POST", f"/customers/{customer}/bills/1/disputes/2/answer", {"text": "see the list"})
+        page.browser.refresh()
+        page.says("see the list", f"Invoice number: provider/{customer}/1", "Pay to account 4711.")
         page.click("Accept")
         page.browser.switch_to.alert.accept()
         page.says("You accepted the bill")
@@ -355,6 +360,7 @@ def messages():
         assert issued[0] == {"customer": "alpaca", "bill": 1, "total": "8.81", "currency": "EUR"}, issued
         (mail,), _, _ = mailbox.to("alpaca", "Your bill 1"), mailbox.to("bison", "Ihre Rechnung 1"), mailbox.to("coyote", "Your bill 1")
         assert mail["To"].addresses[0].display_name == '<i>alpaca</i>, "Söhne" & Co' and mail["From"].addresses[0].display_name == "Müller <b>Hosting</b>"
+        assert "Invoice number: provider/alpaca/1 Pay to account 4711." in " ".join(mail.get_body().get_content().split())
         (attached,) = mail.iter_attachments()
         (ROOT / "mailed.html").write_bytes(attached.get_payload(decode=True))
         assert "8.81" in e2l("verify", ROOT / "mailed.html")
@@ -364,6 +370,7 @@ def messages():
 
         assert portal.send("POST", "/account/bills/1/disputes", secret, {"line": 2, "reason": "too long"})[0] == 204
         assert Receiver.got("bill.disputed", 1) == [{"customer": "alpaca", "bill": 1, "line": 2}]
+        assert "e2l statement show provider/alpaca/1" in mailbox.to("billing", "alpaca disputes bill 1")[0].get_content()
         e2l("statement", "answer", "provider/alpaca/1", "--line", "2", "--text", "it is right")
         mailbox.to("alpaca", "has answered on bill 1")
 
@@ -394,7 +401,7 @@ def messages():
         portal.send("POST", f"/api/v1/month-ends/{LAST_DAY + datetime.timedelta(1):%Y-%m}", portal.key)
         assert not list(ROOT.glob("bills/*/.unfinished"))
     mailbox.controller.stop()
-    assert len(mailbox.mails) == 8, "each mail was sent once"
+    assert len(mailbox.mails) == 9, "each mail was sent once"
     assert secret not in portal.log.read_text() and "@example.org" not in portal.log.read_text()
 
 
@@ -419,6 +426,7 @@ def manage_customers(portal):
 
     sheet = f"customer;plan;projects;from\r\nemu;pro;emu-site;{MONTH}-01\r\n".encode()
     assert portal.api("POST", "/imports", sheet + b"fox;gold;;2027-01-01\r\n", 409)["rows"][0]["row"] == 3
+    assert '"K7"' in portal.api("POST", "/imports", sheet + b"K7;pro;;2027-01-01\r\n", 409)["rows"][0]["error"]
     assert portal.api("POST", "/imports?dry_run=true", sheet) == portal.api("POST", "/imports", sheet)
     first = portal.api("GET", "/customers?limit=3")
     second = portal.api("GET", f"/customers?limit=3&after={first['next']}")

@@ -30,7 +30,7 @@ export function bars({ title, days, totals, series, format, zone, others = "othe
         context.fillText(text, Math.min(width - half, Math.max(half, middle)), y);
       };
       context.fillStyle = colour("soft");
-      if (bar % Math.ceil(56 / wide) === 0) write(label(days[bar]), height - 4);
+      if (bar % Math.ceil(72 / wide) === 0) write(label(days[bar]), height - 4);
       if (total && (wide > 80 || bar === totals.indexOf(most))) write(format(total), height - 25 - tall(total));
     });
   });

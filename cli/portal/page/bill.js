@@ -28,7 +28,7 @@ import { date, duration, groupName, moment, money, period, quantity, t, worded }
 /**
  * @typedef {object} Bill
  * @property {Summary} summary
- * @property {{ customer: string, currency: string, net: string, total: string, lines: Line[], services: { group: Group, amount: string }[],
+ * @property {{ issuer: string, tariff: string, invoice?: { payment?: string }, customer: string, currency: string, net: string, total: string, lines: Line[], services: { group: Group, amount: string }[],
  *   corrections: { statement: number, line: number, name: string, amount: string }[], extras: { text: string, amount: string }[],
  *   taxes: { name: string, percent: string, amount: string }[] }} statement
  * @property {{ verdict: string, reasons: { code: string, text: string }[] }} verdict
@@ -40,14 +40,17 @@ import { date, duration, groupName, moment, money, period, quantity, t, worded }
  */
 
 const MAX_TEXT_BYTES = 256;
-const RUNS_AT_ONCE = 200;
+const [RUNS_AT_FIRST, RUNS_AT_ONCE] = [10, 1000];
 // The page says these in its own places.
 const SAID_ELSEWHERE = ["issuer-only", "disputed", "added-charges"];
+
+/** @param {Summary} bill */
+const isOpen = ({ state }) => !["accepted", "cancelled"].includes(state);
 
 /** @param {Bill} bill @param {number} number of the line */
 function runs(bill, number) {
   const count = bill.run_counts[number - 1] ?? 0;
-  const box = h("div");
+  const [box, line] = [h("div"), bill.statement.lines[number - 1]];
   /** @param {number} shown */
   function draw(shown) {
     // The verifier may have added the rest since the last call.
@@ -55,12 +58,12 @@ function runs(bill, number) {
     box.replaceChildren(table([
       [t("runs.container"), (/** @type {Run} */ run) => [name(run.name), h("small", {}, run.since ? moment(run.since) : t("runs.unsure"))]],
       [t("runs.duration"), (/** @type {Run} */ run) => run.since && run.until && duration(run.until - run.since), "right"],
-      [t("runs.quantity"), (/** @type {Run} */ run) => quantity(run.quantity), "right"],
+      [line ? unit(line) : t("runs.quantity"), (/** @type {Run} */ run) => quantity(run.quantity), "right"],
     ], listed, ""));
-    const more = h("button", { type: "button", class: "plain", onclick: () => draw(shown + 5 * RUNS_AT_ONCE) }, t("runs.more"));
-    box.append(note(t("runs.shown", { shown: quantity(listed.length), count: quantity(count) }), " ", listed.length < count && more));
+    const more = h("button", { type: "button", class: "plain", onclick: () => draw(shown + RUNS_AT_ONCE) }, t("runs.more"));
+    box.append(note(t("runs.shown", { shown: quantity(listed.length), count: quantity(count), zone: Intl.DateTimeFormat().resolvedOptions().timeZone }), " ", listed.length < count && more));
   }
-  if (count > 0) draw(RUNS_AT_ONCE);
+  if (count > 0) draw(RUNS_AT_FIRST);
   return box;
 }
 
@@ -72,11 +75,16 @@ async function send(bill, { reload }, path, method, body) {
 
 /** @param {Bill} bill @param {Context} context @param {number} line */
 function disputeForm(bill, context, line) {
-  const input = h("input", { placeholder: t("dispute.reason"), "aria-label": t("dispute.reason"), maxlength: MAX_TEXT_BYTES });
-  const button = action(t("dispute.send"), () => {
+  const isReply = line in bill.disputes;
+  const hint = t(isReply ? "dispute.again" : "dispute.reason");
+  const input = h("input", { placeholder: hint, "aria-label": hint, maxlength: MAX_TEXT_BYTES });
+  const button = action(t("dispute.send"), async () => {
     const reason = input.value.replace(/[\s\p{Cc}]+/gu, " ").trim().toWellFormed();
-    if (!reason || new TextEncoder().encode(reason).length > MAX_TEXT_BYTES) throw new Error(t(reason ? "dispute.long" : "dispute.empty"));
-    return send(bill, context, "/disputes", "POST", { line, reason });
+    const count = new TextEncoder().encode(reason).length - MAX_TEXT_BYTES;
+    if (!reason || count > 0) throw new Error(t(reason ? "dispute.long" : "dispute.empty", { count }));
+    // A line has one dispute at a time. If this fails, so does the next request, unless the dispute is withdrawn already.
+    if (isReply) await request(`/bills/${bill.summary.number}/disputes/${line}`, "DELETE").catch(() => null);
+    await send(bill, context, "/disputes", "POST", { line, reason });
   });
   const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
@@ -91,7 +99,7 @@ function thread(bill, context, line) {
   return h("div", { class: "thread" },
     h("p", {}, h("b", {}, t("dispute.you")), " ", quote(reason)),
     answers.map(([, text]) => h("p", {}, h("b", {}, `${context.provider.name}:`), " ", quote(text))),
-    !answers.length && note(t("dispute.waiting")),
+    answers.length ? disputeForm(bill, context, line) : note(t("dispute.waiting")),
     h("p", {}, action(t("dispute.withdraw"), () => send(bill, context, `/disputes/${line}`, "DELETE"), "plain")));
 }
 
@@ -116,11 +124,10 @@ function amounts(bill, context) {
   /** @param {string} text @param {unknown[]} details @param {string} amount */
   function row(text, details, amount) {
     const number = (count += 1);
-    const isOpen = !["accepted", "cancelled"].includes(summary.state);
-    const title = [quote(text), disputes[number] && h("span", { class: "badge" }, t("state.disputed"))];
+    const title = [`${number}. `, quote(text), disputes[number] && h("span", { class: "badge" }, t("state.disputed"))];
     const head = item(title, details, money(amount, currency), "summary");
     const line = h("details", { class: "line", id: `line-${number}`, open: number in disputes }, head);
-    const content = () => h("div", {}, disputes[number] && thread(bill, context, number), runs(bill, number), isOpen && !disputes[number] && disputeForm(bill, context, number));
+    const content = () => h("div", {}, disputes[number] && thread(bill, context, number), runs(bill, number), isOpen(summary) && !disputes[number] && disputeForm(bill, context, number));
     if (line.open) line.append(content());
     else line.addEventListener("toggle", () => line.append(content()), { once: true });
     return line;
@@ -161,8 +168,10 @@ export function bill(bill, context) {
       h("div", { class: "notice bad", role: "alert" }, h("b", {}, t(`reason.${code}`)), all?.map(({ text }) => h("small", { lang: "en" }, quote(text))))),
     h("section", { class: "card" },
       numbers([[money(summary.total, statement.currency), summary.due && summary.state !== "cancelled" ? t("bill.due", { day: date(summary.due) }) : t("bill.issued", { day: date(summary.issued) })]]),
+      h("p", {}, t("bill.number", { name: `${statement.issuer}/${statement.tariff}/${summary.number}` })),
+      summary.due && summary.state !== "cancelled" && verdict.verdict !== "invalid" && h("p", {}, quote(statement.invoice?.payment ?? "")),
       h("div", { class: "buttons" }, mayAccept && action(t("bill.accept"), accept, "primary"), action(t("bill.download"), download))),
-    card(t("bill.lines"), amounts(bill, context), note(t(mayAccept ? "bill.hint.dispute" : "bill.hint")),
+    card(t("bill.lines"), amounts(bill, context), note(t(isOpen(summary) ? "bill.hint.dispute" : "bill.hint")),
       folded(t("bill.notes"), () => notes.map(({ text }) => h("small", { lang: "en" }, quote(text))))),
     statement.services.length > 0 && card(t("bill.services"), statement.services.map(({ group, amount }) => item(quote(groupName(group)), [], money(amount, statement.currency)))),
     history(bill, context),

@@ -66,6 +66,7 @@ function costs(answer) {
     isTaxed && item(t("cost.tax"), [], money(soFar.tax, currency)),
     item(t("cost.month", { month: title }), [], money(soFar.total, currency), "div", { class: "item total" }),
     answer.charges.map(({ text, amount }) => item(quote(text), [t("cost.charge")], money(amount, currency))),
+    unbilled.total !== soFar.total && item(t("cost.unbilled"), [], money(unbilled.total, currency), "div", { class: "item total" }),
     note(isTaxed && `${t("cost.with_tax")} `, t("cost.note", { time: moment(now) })));
 }
 
@@ -74,7 +75,7 @@ function bills({ bills, cost }, { backedUp }) {
   const rows = bills.map((bill) => {
     const [title, days, total] = [t("bill.title", { number: bill.number }), period(bill.first, bill.last), money(bill.total, cost.currency)];
     if (bill.height > backedUp) return item(title, [days, t("bills.preparing")], total);
-    return item([title, " ", state(bill)], [days], [total, "\u00a0›"], "a", { href: `#/bills/${bill.number}` });
+    return item([title, " ", state(bill)], [days, bill.due && bill.state !== "cancelled" && t("bill.due", { day: date(bill.due) })], [total, "\u00a0›"], "a", { href: `#/bills/${bill.number}` });
   });
   return card(t("bills.title"), rows.length ? list(rows) : note(t("bills.none")));
 }
@@ -133,9 +134,13 @@ function budget({ cost: { currency, month_so_far: soFar, forecast } }, { holder,
 export function overview(answer, context) {
   const { holder, mark } = context;
   const coming = answer.prices.find((prices, place) => prices.is_coming && place > 0);
+  const today = new Date(answer.cost.now).toLocaleDateString("sv", { timeZone: answer.zone });
+  const due = answer.bills.filter((bill) => (bill.due ?? "") >= today && bill.state !== "cancelled" && bill.height <= context.backedUp);
   return [
     h("h1", {}, quote(holder.name || holder.customer)),
     h("div", { class: "subtitle" }, h("span", { class: "soft" }, t("account", { customer: holder.customer })), mark),
+    due.map(({ number, total, due }) =>
+      h("p", { class: "notice" }, h("a", { href: `#/bills/${number}` }, t("notice.due", { number, total: money(total, answer.cost.currency), day: date(due ?? "") })))),
     coming && h("p", { class: "notice" }, t("notice.prices", { day: date(coming.from) })),
     answer.until && h("p", { class: "notice" }, t("notice.end", { day: date(answer.until) })),
     costs(answer),

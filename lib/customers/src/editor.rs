@@ -2,7 +2,7 @@
 
 use crate::fields::DetailFields;
 use crate::file::{CustomerFile, FileError, salted};
-use e2l_billing::contract::{AccountChange, Refused, TariffAction, Tax};
+use e2l_billing::contract::{AccountChange, Refused, TariffAction, Tax, is_name};
 use e2l_billing::{AccountTerms, Batch, Details, Record, Salted, parse_exact};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -220,6 +220,11 @@ impl Editor {
         request: &Request,
         (from_nano, from): (i64, String),
     ) -> Result<(), Refused> {
+        if !is_name(handle) {
+            return Err(format!(
+                "the customer {handle:?} is no handle, which has 1 to 64 of a-z, 0-9 and -"
+            ));
+        }
         // A day before the account's first moves its beginning, with all that it has then.
         let (current, base) = (
             self.terms(handle, from_nano),

@@ -11,7 +11,7 @@ const KEPT: i64 = 62 * 86_400_000_000_000;
 /// How a message travels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Channel {
-    /// By mail, to the customer.
+    /// By mail: to the customer, or for a dispute to the provider.
     Mail,
     /// By webhook, to the provider's panel.
     Webhook,

@@ -62,7 +62,7 @@ impl Provider {
                 { "name": "Fee", "per": "month", "price": "5.00" },
                 { "name": "Run time", "per": "second", "free": "600", "price": price },
             ],
-            "invoice": { "due_days": 14, "seller": { "name": "Example Hosting", "address": ["Example Street 1"] } },
+            "invoice": { "due_days": 14, "payment": "Pay to account 4711.", "seller": { "name": "Example Hosting", "address": ["Example Street 1"] } },
         });
         self.file("plan.toml", toml::to_string(&plan).unwrap())
     }

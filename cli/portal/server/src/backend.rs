@@ -107,6 +107,8 @@ pub struct ProvenAnswer {
 pub struct BillFile {
     /// The file.
     pub html: String,
+    /// How to pay it.
+    pub payment: Option<String>,
     /// Whether it has nothing of other customers.
     pub is_private: bool,
 }
@@ -114,7 +116,7 @@ pub struct BillFile {
 /// The review of a month-end, or its result.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MonthEnd {
-    /// What needs a person.
+    /// What needs a person. Only the review lists usage that is nobody's.
     pub attention: Vec<Attention>,
     /// Each customer's bill.
     pub bills: Vec<MonthEndBill>,

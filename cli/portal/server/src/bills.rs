@@ -1,6 +1,6 @@
 //! What the page, the API and the mails do with a bill. All of it blocks.
 
-use crate::backend::{Origin, Reply};
+use crate::backend::{BillFile, Origin, Reply};
 use crate::problem::{Code, Problem, Result};
 use crate::state::Shared;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -8,7 +8,8 @@ use axum::response::{IntoResponse, Response};
 use e2l_billing::Record;
 use e2l_billing::contract::is_text;
 use e2l_query::BillSummary;
-use serde::Deserialize;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
 use utoipa::ToSchema;
 
 /// A customer's objection to one line of a bill.
@@ -17,10 +18,19 @@ use utoipa::ToSchema;
 pub struct NewDispute {
     /// The line's number.
     #[schema(minimum = 1, maximum = 100_000)]
+    #[serde(deserialize_with = "integer")]
     pub line: u32,
     /// One line of at most 256 bytes. It stays off the ledger.
     #[schema(min_length = 1, max_length = 256)]
     pub reason: String,
+}
+
+/// Reads an integer as JSON Schema defines it, which includes `2.0`.
+fn integer<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<u32, D::Error> {
+    f64::deserialize(deserializer)?
+        .to_string()
+        .parse()
+        .map_err(D::Error::custom)
 }
 
 impl From<NewDispute> for Reply {
@@ -60,11 +70,11 @@ impl Shared {
     }
 
     /// Writes a bill for its customer.
-    pub(crate) fn bill_file(&self, handle: &str, number: u32) -> Result<String> {
+    pub(crate) fn bill_file(&self, handle: &str, number: u32) -> Result<BillFile> {
         self.released(handle, number)?;
         let file = self.backend.bill(handle, number)?;
         match file.is_private {
-            true => Ok(file.html),
+            true => Ok(file),
             false => Err(Problem::new(
                 Code::NotPrivate,
                 "this bill's proofs show other customers' containers",
@@ -79,7 +89,7 @@ impl Shared {
             (CONTENT_TYPE, "text/html; charset=utf-8"),
             (CONTENT_DISPOSITION, &disposition),
         ];
-        Ok((headers, self.bill_file(handle, number)?).into_response())
+        Ok((headers, self.bill_file(handle, number)?.html).into_response())
     }
 
     pub(crate) fn reply(
@@ -96,7 +106,7 @@ impl Shared {
             return Err(Problem::new(
                 Code::Refused,
                 "a text is one line of 1 to 256 bytes",
-                "shorten it",
+                "shorten it, or remove its line breaks",
             ));
         }
         let sent = self.backend.reply(handle, number, reply, origin);

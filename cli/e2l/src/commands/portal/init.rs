@@ -13,6 +13,7 @@ use e2l_devnet::{NetworkOptions, Profile, create};
 use e2l_portal::check_url;
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 
@@ -100,8 +101,17 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
     )?;
     CustomerFile::open(&finance.out.join(Profile::CUSTOMERS))?.set_portal_url(&args.url)?;
 
+    // Without a proxy, it must listen where the links point.
+    let direct = args
+        .url
+        .strip_prefix("http://")
+        .map(|host| host.replace("localhost", "127.0.0.1"));
+    let listen = direct.and_then(|host| host.parse::<SocketAddr>().ok());
+    let listen = listen
+        .map(|address| format!("listen = \"{address}\"\n"))
+        .unwrap_or_default();
     let text = format!(
-        "# docs/reference/portal.md lists all settings. Restart the portal after a change.\nname = {}\nurl = {}\n",
+        "# docs/reference/portal.md lists all settings. Restart the portal after a change.\nname = {}\nurl = {}\n{listen}",
         toml::Value::from(&*args.name),
         toml::Value::from(&*args.url)
     );
@@ -127,7 +137,8 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         "Keep a copy of the keys in {} offline: a restore needs them.",
         shell_quote(&args.dir)
     );
-    say!("next: start e2l-peer, e2l-collector and `e2l portal`, each in its directory");
+    say!("next: start the units, or in each of these directories its program:");
+    say!("  peer: e2l-peer\n  collector: e2l-collector\n  portal: e2l portal --profile profile.toml");
     Ok(())
 }
 

@@ -136,6 +136,7 @@ pub async fn bill_file(session: &Session, name: &StatementName) -> CliResult<Bil
     verdict::refuse_false(&checked.verdict, &name.to_string())?;
     Ok(BillFile {
         html: source.page(&checked).await?,
+        payment: checked.statement.invoice.and_then(|invoice| invoice.payment),
         is_private: source.is_private(),
     })
 }

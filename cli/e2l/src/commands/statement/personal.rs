@@ -21,7 +21,7 @@ pub(super) async fn concealed(
     if !is_text(text) {
         return Err(CliError::usage(
             "a text is one line of 1 to 256 bytes",
-            "shorten it",
+            "shorten it, or remove its line breaks",
         ));
     }
     let (mut value, mut file) = (salted(text), session.customers()?);

@@ -12,6 +12,7 @@ use crate::guard::buffered;
 use crate::problem::{Code, Problem, Result};
 use crate::state::Portal;
 use axum::extract::{Request, State};
+use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::get;
@@ -30,6 +31,8 @@ pub fn routes(portal: &Portal) -> Router<Portal> {
         .merge(bills::routes())
         .merge(operations::routes())
         .route_layer(from_fn_with_state(portal.clone(), admit))
+        // So that `admit` is not asked first.
+        .method_not_allowed_fallback(async || StatusCode::METHOD_NOT_ALLOWED)
         .route("/openapi.json", get(async || Json(description::openapi())))
 }
 

@@ -1,6 +1,7 @@
 //! Writes the mails to customers, and sends them by SMTP.
 
 use super::courier::Failure;
+use crate::backend::BillFile;
 use crate::bills::file_name;
 use crate::problem::{Code, Problem};
 use crate::settings::{MailSettings, MailTls, Settings, is_loopback};
@@ -9,7 +10,7 @@ use crate::texts::Language;
 use e2l_billing::State;
 use e2l_customers::{Customer, Delivery, Link, Notice};
 use lettre::message::header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue};
-use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
+use lettre::message::{Attachment, Body, Mailbox, MessageBuilder, MultiPart, SinglePart};
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{Message, SmtpTransport, Transport};
@@ -107,8 +108,11 @@ fn content(
             if summary.state == "cancelled" {
                 return Ok(None);
             }
-            let file =
-                Some(portal.bill_file(handle, *bill)?).filter(|html| html.len() <= MAX_ATTACHMENT_BYTES);
+            let BillFile { html, payment, .. } = portal.bill_file(handle, *bill)?;
+            let file = Some(html).filter(|html| html.len() <= MAX_ATTACHMENT_BYTES);
+            let payment = payment
+                .filter(|_| summary.dates.due.is_some())
+                .map(|text| text + "\n");
             let due = summary
                 .dates
                 .due
@@ -118,6 +122,8 @@ fn content(
                 .then(|| language.text("mail.bill.replaces", &[("number", &replaced)]));
             let values = vec![
                 ("replaces", replaces.unwrap_or_default()),
+                ("name", format!("{}/{bill}", record.name)),
+                ("payment", payment.unwrap_or_default()),
                 ("total", language.money(total, currency)),
                 ("first", language.day(&summary.dates.first)),
                 ("last", language.day(&summary.dates.last)),
@@ -162,12 +168,55 @@ fn content(
     })
 }
 
-/// Returns a mail, and the id of its link.
+fn head(from: &Mailbox, delivery: &Delivery) -> MessageBuilder {
+    let automatic = HeaderValue::new(
+        HeaderName::new_from_ascii_str("Auto-Submitted"),
+        "auto-generated".to_owned(),
+    );
+    let id = format!("<{}@{}>", delivery.id, from.email.domain());
+    Message::builder()
+        .from(from.clone())
+        .message_id(Some(id))
+        .raw_header(automatic)
+}
+
+/// Returns the mail that tells the provider of a dispute.
+fn to_provider(
+    portal: &Shared,
+    from: &Mailbox,
+    delivery: &Delivery,
+    bill: u32,
+    line: u32,
+) -> Result<Message, Problem> {
+    let name = format!("{}/{bill}", portal.record(&delivery.handle)?.name);
+    let [number, line] = [bill, line].map(|number| number.to_string());
+    let values = [
+        ("customer", &*delivery.handle),
+        ("number", &number),
+        ("line", &line),
+        ("name", &name),
+    ];
+    let text = |key| portal.settings.language.text(key, &values);
+    let builder = head(from, delivery)
+        .to(from.clone())
+        .subject(text("mail.dispute.subject"));
+    builder
+        .singlepart(SinglePart::plain(text("mail.dispute.body")))
+        .map_err(Problem::internal)
+}
+
+/// Returns a mail, and the id of its link, which is empty if it has none.
 fn message(
     portal: &Shared,
     from: &Mailbox,
     delivery: &Delivery,
 ) -> Result<Option<(Message, String)>, Problem> {
+    if let Notice::Disputed { bill, line } = delivery.notice {
+        return Ok(Some((
+            to_provider(portal, from, delivery, bill, line)?,
+            String::new(),
+        )));
+    }
     let (handle, now) = (&delivery.handle, portal.backend.now());
     let record = portal.record(handle)?;
     let Customer { details, state, .. } = Customer::of(&record, &portal.file.lock(), now)?;
@@ -208,18 +257,10 @@ fn message(
     let values = Vec::from_iter(values.iter().map(|(name, value)| (*name, value.as_str())));
     let text = |part| language.text(&format!("{key}.{part}"), &values);
     let body = SinglePart::plain(text("body") + &language.text("mail.closing", &values));
-    let builder = Message::builder()
-        .from(from.clone())
-        .to(Mailbox::new(
-            Some(details.name).filter(|name| !name.is_empty()),
-            address,
-        ))
-        .subject(text("subject"))
-        .message_id(Some(format!("<{}@{}>", delivery.id, from.email.domain())))
-        .raw_header(HeaderValue::new(
-            HeaderName::new_from_ascii_str("Auto-Submitted"),
-            "auto-generated".to_owned(),
-        ));
+    let name = Some(details.name).filter(|name| !name.is_empty());
+    let builder = head(from, delivery)
+        .to(Mailbox::new(name, address))
+        .subject(text("subject"));
     let built = match attachment {
         None => builder.singlepart(body),
         Some((name, html)) => {
@@ -250,7 +291,10 @@ pub fn send(portal: &Shared, delivery: &Delivery) -> Result<(), Failure> {
         return Err(Failure {
             // These refuse this recipient or this mail. Anything else, such as a wrong password, concerns all.
             is_of_channel: !matches!(error.status().map(u16::from), Some(450..=452 | 550..=559)),
-            error: error.to_string(),
+            error: match error.is_client() {
+                true => format!("{error}: check `mail.tls`"),
+                false => error.to_string(),
+            },
         });
     }
     Ok(())

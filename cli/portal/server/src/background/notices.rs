@@ -17,9 +17,8 @@ const BUDGET_EVERY: Duration = Duration::from_secs(600);
 /// Returns a notice's deliveries. `cause` names it for ever, and `height` must be backed up before they leave.
 fn deliveries(portal: &Shared, handle: &str, cause: &str, notice: &Notice, height: u64) -> Vec<Delivery> {
     let channels = portal.background.channels().filter(|channel| match notice {
-        Notice::Disputed { .. } => *channel == Channel::Webhook,
         Notice::Answered { .. } => *channel == Channel::Mail,
-        Notice::Issued { .. } | Notice::Budget { .. } => true,
+        Notice::Issued { .. } | Notice::Disputed { .. } | Notice::Budget { .. } => true,
     });
     let delivery = |channel: Channel| Delivery {
         id: format!(
