@@ -58,7 +58,7 @@ function runs(bill, number) {
     box.replaceChildren(table([
       [t("runs.container"), (/** @type {Run} */ run) => [name(run.name), h("small", {}, run.since ? moment(run.since) : t("runs.unsure"))]],
       [t("runs.duration"), (/** @type {Run} */ run) => run.since && run.until && duration(run.until - run.since), "right"],
-      [line ? unit(line) : t("runs.quantity"), (/** @type {Run} */ run) => quantity(run.quantity), "right"],
+      [[t("runs.quantity"), line && h("small", {}, unit(line))], (/** @type {Run} */ run) => quantity(run.quantity), "right"],
     ], listed, ""));
     const more = h("button", { type: "button", class: "plain", onclick: () => draw(shown + RUNS_AT_ONCE) }, t("runs.more"));
     box.append(note(t("runs.shown", { shown: quantity(listed.length), count: quantity(count), zone: Intl.DateTimeFormat().resolvedOptions().timeZone }), " ", listed.length < count && more));

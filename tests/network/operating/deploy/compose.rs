@@ -8,7 +8,7 @@ use std::process::Command;
 
 /// Debian 12 has only the program `docker-compose`. Neither gets a terminal here.
 const DOCKER_COMPOSE: &str = r#"docker() {
-    if [ "$1 $2" = "compose exec" ]; then docker-compose exec -T "${@:3}"
+    if [ "$1 $2" = "compose exec" ] && [ "$3" != -T ]; then docker-compose exec -T "${@:3}"
     elif [ "$1" = compose ]; then docker-compose "${@:2}"
     else command docker "$@"; fi
 }

@@ -224,6 +224,8 @@ fn check(name: &str, truth: &Truth, runs: &[&Value], usage: &Value) {
             amounts[amounts.len() - 1],
         );
         let is_right = match (first, kind) {
+            // containerd can report the start of a short run after its end.
+            _ if least == 0.0 => number(usage, field) == 0.0,
             (0.0, "limits") => average >= 1.0,
             _ if first == last => (average - first).abs() <= first * 1e-9,
             _ => first < average && average < last,
