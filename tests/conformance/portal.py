@@ -527,6 +527,14 @@ def api():
         certify()
         portal.api("GET", "/status")
 
+    options = ["--api-only", "--listen", "127.0.0.1:0", "--tls-certificate", "cert.pem", "--tls-key", "key.pem"]
+    with subprocess.Popen([E2L, "console", "--network", ROOT, *options], cwd=ROOT, stderr=subprocess.PIPE, text=True) as console:
+        try:
+            portal.url, key = re.search(r"(https://.*?)/api.*Bearer (\w+)", console.stderr.readline()).groups()
+            assert [portal.send("GET", "/api/v1/usage", one)[0] for one in [key, "0"]] == [200, 403]
+        finally:
+            console.kill()
+
 
 def stall(*peers):
     writes = {
