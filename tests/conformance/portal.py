@@ -364,7 +364,8 @@ def messages():
         (attached,) = mail.iter_attachments()
         (ROOT / "mailed.html").write_bytes(attached.get_payload(decode=True))
         assert "8.81" in e2l("verify", ROOT / "mailed.html")
-        (backup,) = sorted((ROOT / "backups").iterdir())[-1:]
+        *older, backup = sorted((ROOT / "backups").iterdir())
+        assert all(one.name[:10] < backup.name[:10] for one in older), "a day has one backup"
         assert (backup / "customers.db").exists() and e2l("peer", "audit", "--data-dir", backup / "data")
         secret = re.search(r"/#(\w+)/bills/1\s", mail.get_body().get_content())[1]
 

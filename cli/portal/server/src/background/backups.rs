@@ -35,7 +35,7 @@ impl Backup {
     fn named(name: &str) -> Option<Self> {
         let (time, height) = name.rsplit_once('-')?;
         let backup = Self {
-            time: nano_of(&time.replace('.', ":"))?,
+            time: nano_of(&time.replace('.', ":").replace('Z', ".000000000Z"))?,
             height: height.parse().ok()?,
         };
         (backup.name() == name).then_some(backup)
