@@ -1,7 +1,7 @@
 // One bill: its lines with their runs, and what the customer can do about it.
 import { action, save } from "../../console/page/actions.js";
 import { folded, h, name, note, numbers, quote, table } from "../../console/page/draw.js";
-import { card, state } from "./overview.js";
+import { card, form, state } from "./overview.js";
 import { item, unit } from "./prices.js";
 import { request } from "./server.js";
 import { date, duration, groupName, moment, money, period, quantity, t, worded } from "./texts.js";
@@ -86,11 +86,7 @@ function disputeForm(bill, context, line) {
     if (isReply) await request(`/bills/${bill.summary.number}/disputes/${line}`, "DELETE").catch(() => null);
     await send(bill, context, "/disputes", "POST", { line, reason });
   });
-  const onsubmit = (/** @type {Event} */ event) => {
-    event.preventDefault();
-    button.click();
-  };
-  return h("form", { onsubmit }, input, button);
+  return form(input, button);
 }
 
 /** @param {Bill} bill @param {Context} context @param {number} line */

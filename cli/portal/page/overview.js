@@ -34,6 +34,18 @@ export const state = (bill) => h("span", { class: `state ${bill.state}` }, t(`st
 /** @param {unknown[]} rows */
 const list = (rows) => (rows.length <= UNFOLDED + 1 ? rows : [rows.slice(0, UNFOLDED), folded(t("more", { count: rows.length - UNFOLDED }), () => rows.slice(UNFOLDED))]);
 
+/**
+ * Draws a field with its button, which Enter presses too.
+ * @param {HTMLElement} input @param {HTMLElement} button @param {unknown[]} more
+ */
+export function form(input, button, ...more) {
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    button.click();
+  };
+  return h("form", { onsubmit }, input, button, more);
+}
+
 /** @param {Overview} answer */
 function chart({ cost, days, zone }) {
   /** @param {[Group, string][]} parts */
@@ -116,17 +128,13 @@ function budget({ cost: { currency, month_so_far: soFar, forecast } }, { holder,
     await reload();
   }
   const button = action(t("budget.save"), () => keep(amountOf(input.value)));
-  const onsubmit = (/** @type {Event} */ event) => {
-    event.preventDefault();
-    button.click();
-  };
   return card(t("budget.title"),
     limit && [
       h("meter", { value: soFar.total, max: limit, low: 0.8 * Number(limit), high: 0.999 * Number(limit), optimum: 0 }),
       h("p", {}, t("budget.used", { cost: money(soFar.total, currency), budget: money(limit, currency) })),
       Number(forecast.total) > Number(limit) && h("p", { class: "warn" }, t("budget.exceeded", { forecast: money(forecast.total, currency) })),
     ],
-    h("form", { onsubmit }, input, button, limit && action(t("budget.remove"), () => keep(null), "plain")),
+    form(input, button, limit && action(t("budget.remove"), () => keep(null), "plain")),
     note(holder.email ? t("budget.mail", { email: holder.email }) : t("budget.no_mail")));
 }
 

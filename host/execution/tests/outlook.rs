@@ -1,4 +1,4 @@
-//! What an account's customer is told during the month, and that it can check that from the proofs alone.
+//! An account's overview during the month, and its verification from the proofs alone.
 
 use crate::common::deep;
 use crate::common::hosting::{HOUR, Host, Hosting, as_plan, life, midnight, month, price_list, reader};

@@ -1,6 +1,6 @@
 //! The secrets that open the portal: a provider's API keys, and customers' links. The file has only their digests.
 
-use crate::file::{CustomerFile, FileError};
+use crate::file::{CustomerFile, DAY, FileError};
 use e2l_ledger::Domain;
 use rusqlite::{Row, params};
 
@@ -109,7 +109,7 @@ impl CustomerFile {
             id: hex::encode(rand::random::<[u8; 8]>()),
             handle: handle.to_owned(),
             created: now,
-            expires: now + i64::from(days) * 86_400_000_000_000,
+            expires: now + i64::from(days) * DAY,
         };
         self.write(|connection| {
             let transaction = connection.transaction()?;

@@ -10,6 +10,8 @@ use std::io::ErrorKind;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+/// A day in nanoseconds, the unit of the file's times.
+pub(crate) const DAY: i64 = 86_400_000_000_000;
 /// The version of the file's format.
 const VERSION: u32 = 2;
 /// The default journal is deleted after each transaction, and these settings keep other copies off the disk.

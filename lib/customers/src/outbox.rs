@@ -1,12 +1,12 @@
 //! The mails and webhooks that wait to be delivered.
 
-use crate::file::{CustomerFile, FileError};
+use crate::file::{CustomerFile, DAY, FileError};
 use rusqlite::types::Type;
 use rusqlite::{Row, params};
 use serde::{Deserialize, Serialize};
 
 /// For how long a delivered message is remembered, in nanoseconds. That is longer than a budget's month.
-const KEPT: i64 = 62 * 86_400_000_000_000;
+const KEPT: i64 = 62 * DAY;
 
 /// How a message travels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl Channel {
     }
 }
 
-/// What a message tells of. Its JSON is a webhook's `type` and `data`.
+/// The event that a message reports. Its JSON is a webhook's `type` and `data`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", content = "data")]
 #[expect(missing_docs, reason = "docs/reference/portal.md describes the fields")]
@@ -73,7 +73,7 @@ pub struct Delivery {
     pub channel: Channel,
     /// The account that it is about.
     pub handle: String,
-    /// What it tells.
+    /// The event that it reports.
     pub notice: Notice,
     /// It waits until a backup has the ledger up to this height.
     pub height: u64,

@@ -1,4 +1,4 @@
-//! What a customer has chosen on its page.
+//! A customer's budget and language.
 
 use crate::file::{CustomerFile, FileError};
 use rusqlite::params;

@@ -1,12 +1,12 @@
 //! The API's requests that have an idempotency key, and their responses.
 
-use crate::file::{CustomerFile, FileError};
+use crate::file::{CustomerFile, DAY, FileError};
 use rusqlite::params;
 
 /// For how long a request is remembered, in nanoseconds.
-const KEPT: i64 = 7 * 86_400_000_000_000;
+const KEPT: i64 = 7 * DAY;
 
-/// What is known of a request's id.
+/// The state of a request's id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Attempt {
     /// It is new.

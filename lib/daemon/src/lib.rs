@@ -35,7 +35,7 @@ mod shutdown;
 pub use checkup::{Checkup, Unwritable, act_as_owner, check_writable};
 pub use engine_profile::engine_of;
 pub use http_server::serve_browsers;
-pub use https::{HttpsError, Protection, TlsFiles};
+pub use https::{HttpsError, Protection, TlsFiles, is_loopback};
 pub use log::{LogError, exit_code, say_ready, start_log};
 pub use log_writer::Log;
 pub use metrics::{Metrics, Series};

@@ -54,7 +54,7 @@ pub enum AccountAnswer {
     Bill(Box<AccountBill>),
 }
 
-/// What an account costs. Amounts are decimal numbers, and leave out corrections of earlier bills.
+/// An account's cost. Amounts are decimal numbers, and leave out corrections of earlier bills.
 #[derive(Debug, Clone, Serialize)]
 pub struct AccountCost {
     /// The currency of all amounts.
@@ -69,7 +69,7 @@ pub struct AccountCost {
     pub unbilled: Sums,
     /// The month's usage so far.
     pub month_so_far: Sums,
-    /// What the month will come to.
+    /// The month's forecast.
     pub forecast: Sums,
     /// The month's usage so far by service, before tax.
     pub services: Vec<ServiceAmount>,
@@ -78,7 +78,7 @@ pub struct AccountCost {
 /// An account at a glance.
 #[derive(Debug, Clone, Serialize)]
 pub struct Overview {
-    /// What it costs.
+    /// Its cost.
     pub cost: AccountCost,
     /// The time zone that days are counted in.
     pub zone: String,
@@ -88,7 +88,7 @@ pub struct Overview {
     pub running: Vec<HourlyCost>,
     /// How many run now.
     pub running_count: usize,
-    /// What all of them cost an hour, before tax, free units and tiers.
+    /// Their total hourly cost, before tax, free units and tiers.
     pub per_hour: String,
     /// The prices that apply now, and then those that are announced.
     pub prices: Vec<Prices>,
@@ -109,7 +109,7 @@ pub struct HourlyCost {
     pub since: Time,
     /// Its last sign of life.
     pub confirmed: Time,
-    /// What it costs an hour.
+    /// Its hourly cost.
     pub per_hour: String,
 }
 
@@ -150,7 +150,7 @@ pub struct BillSummary {
 /// An account's bill as the ledger yields it.
 #[derive(Debug, Clone, Serialize)]
 pub struct AccountBill {
-    /// What its issuer has signed.
+    /// The summary that its issuer has signed.
     pub summary: Option<BillSummary>,
     /// How many runs each line has, including those that are not listed.
     pub run_counts: Vec<usize>,

@@ -1,4 +1,4 @@
-//! What the console and the portal read in a request's headers, and add to every response's.
+//! Bearer tokens and security headers, for the console and the portal.
 
 use axum::http::HeaderMap;
 use axum::http::header::{

@@ -18,7 +18,7 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct PortalArgs {
-    /// What to do in place of serving
+    /// The subcommand; without one, the portal serves
     #[command(subcommand)]
     pub command: Option<PortalCommand>,
     /// Its settings [default: portal.toml]

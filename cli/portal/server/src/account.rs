@@ -1,4 +1,4 @@
-//! What a link's holder may ask. No address here names an account, a log or a block: the link alone says whose data it is.
+//! The endpoints that a link authorises. No path here names an account, a log or a block: the link alone selects the account.
 
 use crate::backend::{ProvenAnswer, Reply};
 use crate::bills::NewDispute;

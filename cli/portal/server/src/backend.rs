@@ -44,9 +44,9 @@ pub enum Change {
 /// The result of a [`Change`].
 #[derive(Debug)]
 pub struct Changed {
-    /// What has changed.
+    /// The applied edits.
     pub edits: Vec<Edit>,
-    /// What a person should know.
+    /// Warnings for the operator.
     pub warnings: Vec<String>,
 }
 
@@ -70,7 +70,7 @@ pub enum Reply {
     },
 }
 
-/// What makes a transaction's id. Sent again with the same origin, a message is on the ledger once.
+/// The values that determine a transaction's id. Sent again with the same origin, a message is on the ledger once.
 #[derive(Debug, Clone, Copy)]
 pub struct Origin {
     /// The request's nonce.
@@ -116,7 +116,7 @@ pub struct BillFile {
 /// The review of a month-end, or its result.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MonthEnd {
-    /// What needs a person. Only the review lists usage that is nobody's.
+    /// The items that need attention. Only the review lists usage that is nobody's.
     pub attention: Vec<Attention>,
     /// Each customer's bill.
     pub bills: Vec<MonthEndBill>,
@@ -129,13 +129,13 @@ pub struct Attention {
     pub kind: &'static str,
     /// The customer or the owner that it is about.
     pub subject: String,
-    /// What it is.
+    /// Its description.
     pub text: String,
     /// Its worth before tax.
     pub worth: Option<String>,
     /// The currency of that amount.
     pub currency: String,
-    /// What to do, if it holds a bill back.
+    /// The remedy, if it holds a bill back.
     pub next: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What the page, the API and the mails do with a bill. All of it blocks.
+//! Blocking operations on bills, shared by the page, the API and the mails.
 
 use crate::backend::{BillFile, Origin, Reply};
 use crate::problem::{Code, Problem, Result};

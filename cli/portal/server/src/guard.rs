@@ -1,4 +1,4 @@
-//! What every request passes, and how its body is read.
+//! The middleware of all requests, and the reading of their bodies.
 
 use crate::problem::{Code, Problem, Result};
 use crate::state::Portal;

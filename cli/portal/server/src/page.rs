@@ -1,4 +1,4 @@
-//! What anybody may fetch: the page, its files, the provider's name and logo, and whether the portal is healthy.
+//! The public endpoints: the page, its files, the provider's name and logo, and the health check.
 
 use crate::settings::Settings;
 use crate::state::Portal;

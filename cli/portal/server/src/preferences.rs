@@ -7,7 +7,7 @@ use e2l_billing::{Exact, parse_exact};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// What a customer has chosen.
+/// A customer's budget and language.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Preferences {

@@ -63,9 +63,9 @@ impl Code {
 pub struct Problem {
     /// Its kind.
     pub code: Code,
-    /// What went wrong.
+    /// The error message.
     pub error: String,
-    /// What to do next.
+    /// The suggested remedy.
     pub next: String,
     /// The bad rows of an import.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -77,7 +77,7 @@ pub struct Problem {
 pub struct BadRow {
     /// Its number. The header is row 1.
     pub row: usize,
-    /// What is wrong with it.
+    /// Its error message.
     pub error: String,
 }
 

@@ -2,9 +2,9 @@
 
 use crate::texts::Language;
 use axum::http::Uri;
-use e2l_daemon::{MetricsOptions, TlsFiles, load_settings};
+use e2l_daemon::{MetricsOptions, TlsFiles, is_loopback, load_settings};
 use serde::Deserialize;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 /// The portal's settings.
@@ -112,12 +112,6 @@ impl Settings {
         }
         Ok(self)
     }
-}
-
-/// Returns whether a host is this machine, so that nothing crosses a network.
-pub fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    host == "localhost" || address.is_ok_and(|address| address.is_loopback())
 }
 
 /// Parses an address that has HTTPS, or is on loopback.

@@ -35,7 +35,7 @@ pub struct Shared {
     pub(crate) traffic: Traffic,
 }
 
-/// What the portal remembers of recent requests.
+/// Rate limits, caches and locks of recent requests.
 pub(crate) struct Traffic {
     pub rates: Rates,
     pub costs: Costs,

@@ -1,4 +1,4 @@
-//! What an account has cost so far, and what its month will come to. No bill depends on this.
+//! An account's cost so far, and its month's forecast. No bill depends on this.
 
 use super::book::{UsageBook, VersionScope, priced, scopes};
 use super::evidence::Recordings;

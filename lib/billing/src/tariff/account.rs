@@ -54,6 +54,12 @@ impl Record {
         format!("{:.10}", self.calendar().show(nano))
     }
 
+    /// Returns the height of the block that has issued the newest statement, cancelled or not.
+    pub fn last_issue_height(&self) -> Option<u64> {
+        let (_, message) = self.issued(self.exchange.statements.len().try_into().ok()?)?;
+        Some(message.height)
+    }
+
     /// Returns the reasons of the disputes and their answers. An account's are digests, which a caller may replace for display.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         self.said.iter_mut().filter_map(|said| match &mut said.deed {

@@ -7,7 +7,6 @@ use crate::session::Session;
 use crate::values::overrides::Override;
 use e2l_billing::Record;
 use e2l_customers::{CustomerFile, Delivery, Notice};
-use e2l_query::BillSummary;
 use serde_json::json;
 
 /// Erases a customer from the customers' file. Returns its account.
@@ -75,7 +74,7 @@ pub async fn erase(session: &Session, handle: &str) -> CliResult<Record> {
 }
 
 fn has_unsent_bill(record: &Record, file: &CustomerFile) -> CliResult<bool> {
-    let newest = BillSummary::all(record).pop().map(|bill| bill.height);
+    let newest = record.last_issue_height();
     let is_unseen = file.announced_height()?.is_some_and(|seen| Some(seen) < newest);
     let is_own =
         |one: &Delivery| one.handle == record.name.name && matches!(one.notice, Notice::Issued { .. });

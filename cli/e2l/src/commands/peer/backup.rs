@@ -14,7 +14,7 @@ use std::path::Path;
 /// The directories of a backup, the inner ones first.
 const DIRECTORIES: [&str; 4] = ["data/ledger", "data", "chaincode", ""];
 
-/// What a backup has.
+/// A summary of a finished backup.
 pub struct Written {
     /// The height of its ledger.
     pub height: u64,

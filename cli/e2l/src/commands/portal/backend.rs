@@ -46,7 +46,7 @@ impl SessionBackend {
     /// Call it within the runtime.
     pub fn new(session: &Session) -> Self {
         Self {
-            session: session.collecting_warnings(),
+            session: session.clone(),
             runtime: Handle::current(),
             known: Mutex::default(),
             editing: Mutex::default(),

@@ -1,4 +1,4 @@
-//! What the two sides say about an issued statement: accept, dispute, answer, withdraw and cancel.
+//! Messages about an issued statement: accept, dispute, answer, withdraw and cancel.
 
 use super::file::FileReader;
 use super::{StatementName, personal, verdict};

@@ -213,7 +213,7 @@ async fn get_customer(State(portal): State<Portal>, Path(of): Path<OfCustomer>) 
         .await
 }
 
-/// What an account has from a day on. Whatever is left out stays as it is, and an empty text removes a personal detail.
+/// An account's terms and details from a day on. An omitted field keeps its value, and an empty text removes a personal detail.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct Terms {
@@ -269,12 +269,12 @@ impl Terms {
     }
 }
 
-/// What a request has changed.
+/// The result of a change.
 #[derive(Serialize, ToSchema)]
 struct Changed {
     /// Empty if the accounts had all that already.
     changes: Vec<Edit>,
-    /// What a person should know.
+    /// Warnings for the operator.
     warnings: Vec<String>,
 }
 
@@ -505,7 +505,7 @@ struct ServiceCost {
     amount: String,
 }
 
-/// What a customer costs so far, without corrections of earlier bills.
+/// A customer's cost so far, without corrections of earlier bills.
 #[derive(Serialize, ToSchema)]
 struct Cost {
     currency: String,

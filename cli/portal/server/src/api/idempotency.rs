@@ -25,7 +25,7 @@ pub const MAX_KEY_BYTES: usize = 255;
 pub struct Repeatable {
     /// Its id in the customers' file.
     id: String,
-    /// Whether an earlier attempt may have had an effect.
+    /// Whether this is a retry of a request whose outcome is unknown.
     pub is_repeated: bool,
     nonce: [u8; 16],
     salt: [u8; 16],

@@ -3,7 +3,7 @@
 use super::LOOK_EVERY;
 use crate::problem::{Problem, Result};
 use crate::state::{Portal, Shared};
-use e2l_billing::Accounts;
+use e2l_billing::{Accounts, Record};
 use e2l_reader::{nano_of, rfc3339};
 use e2l_usage::DAY;
 use parking_lot::Mutex;
@@ -97,11 +97,12 @@ impl Backups {
         {
             *self.newest.lock() = None;
         }
-        let bills = accounts
+        let needed = accounts
             .records
             .values()
-            .filter_map(|record| record.issued(record.exchange.statements.len().try_into().ok()?));
-        let needed = bills.map(|(_, message)| message.height).max().unwrap_or(0);
+            .filter_map(Record::last_issue_height)
+            .max()
+            .unwrap_or(0);
         if self
             .newest()
             .is_some_and(|newest| newest.height >= needed && now - newest.time < DAY)

@@ -4,11 +4,12 @@ use super::courier::Failure;
 use crate::backend::BillFile;
 use crate::bills::file_name;
 use crate::problem::{Code, Problem};
-use crate::settings::{MailSettings, MailTls, Settings, is_loopback};
+use crate::settings::{MailSettings, MailTls, Settings};
 use crate::state::Shared;
 use crate::texts::Language;
 use e2l_billing::State;
 use e2l_customers::{Customer, Delivery, Link, Notice};
+use e2l_daemon::is_loopback;
 use lettre::message::header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue};
 use lettre::message::{Attachment, Body, Mailbox, MessageBuilder, MultiPart, SinglePart};
 use lettre::transport::smtp::authentication::Credentials;
@@ -73,7 +74,7 @@ impl Mailer {
     }
 }
 
-/// What a mail says.
+/// A mail's template, values and attachment.
 struct Content {
     /// The start of its texts' keys.
     key: &'static str,
@@ -205,17 +206,14 @@ fn to_provider(
         .map_err(Problem::internal)
 }
 
-/// Returns a mail, and the id of its link, which is empty if it has none.
+/// Returns a mail, and the id of its link if it has one.
 fn message(
     portal: &Shared,
     from: &Mailbox,
     delivery: &Delivery,
-) -> Result<Option<(Message, String)>, Problem> {
+) -> Result<Option<(Message, Option<String>)>, Problem> {
     if let Notice::Disputed { bill, line } = delivery.notice {
-        return Ok(Some((
-            to_provider(portal, from, delivery, bill, line)?,
-            String::new(),
-        )));
+        return Ok(Some((to_provider(portal, from, delivery, bill, line)?, None)));
     }
     let (handle, now) = (&delivery.handle, portal.backend.now());
     let record = portal.record(handle)?;
@@ -275,7 +273,7 @@ fn message(
         }
     };
     built
-        .map(|message| Some((message, link.id)))
+        .map(|message| Some((message, Some(link.id))))
         .map_err(|error| Problem::new(Code::Refused, error, "correct the customer's name and address"))
 }
 
@@ -286,8 +284,10 @@ pub fn send(portal: &Shared, delivery: &Delivery) -> Result<(), Failure> {
         && let Err(error) = transport.send(&message)
     {
         // The next attempt has another link.
-        let revoked = portal.file.lock().revoke_links(&delivery.handle, Some(&link));
-        revoked.map_err(Problem::from)?;
+        if let Some(id) = link {
+            let revoked = portal.file.lock().revoke_links(&delivery.handle, Some(&id));
+            revoked.map_err(Problem::from)?;
+        }
         return Err(Failure {
             // These refuse this recipient or this mail. Anything else, such as a wrong password, concerns all.
             is_of_channel: !matches!(error.status().map(u16::from), Some(450..=452 | 550..=559)),

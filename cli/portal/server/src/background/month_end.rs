@@ -5,7 +5,7 @@ use crate::backend::MonthEnd;
 use crate::problem::{Code, Problem, Result};
 use crate::state::{Portal, Shared};
 use e2l_billing::{Accounts, Record};
-use e2l_query::{BillSummary, is_unbilled};
+use e2l_query::is_unbilled;
 use e2l_usage::DAY;
 use std::collections::BTreeSet;
 use std::fs;
@@ -77,10 +77,12 @@ fn close_if_due(portal: &Shared, day: u8) -> Result<()> {
         return Ok(());
     };
     // A person has cancelled these in order to correct something, so a person issues them again.
-    let is_cancelled = |record| {
-        BillSummary::all(record)
-            .pop()
-            .is_some_and(|last| last.state == "cancelled")
+    let is_cancelled = |record: &Record| {
+        record
+            .exchange
+            .statements
+            .last()
+            .is_some_and(|last| last.is_cancelled)
     };
     let cancelled = accounts.records.iter().filter(|(_, record)| is_cancelled(record));
     let cancelled = Vec::from_iter(cancelled.map(|(handle, _)| handle.clone()));
@@ -95,6 +97,9 @@ fn close_if_due(portal: &Shared, day: u8) -> Result<()> {
         .flatten();
     let unfinished = directories.filter(|entry| entry.path().join(UNFINISHED).exists());
     months.extend(unfinished.filter_map(|entry| entry.file_name().into_string().ok()));
+    if months.is_empty() {
+        return Ok(());
+    }
     let mut held = 0;
     for month in &months {
         let closed = portal.close_month(month, &cancelled)?;

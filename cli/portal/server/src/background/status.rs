@@ -1,4 +1,4 @@
-//! What the provider is told of the portal's own work: status, health and metrics.
+//! The status, health check and metrics of the background work.
 
 use super::Background;
 use crate::problem::Problem;

@@ -11,7 +11,6 @@ use crate::settings::{self, Environment, Global};
 use e2l_devnet::NetworkDir;
 use e2l_devnet::{StopSignal, Supervisor};
 use e2l_ledger::{NetworkConfig, Role};
-use std::net::IpAddr;
 use std::path::Path;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -185,8 +184,7 @@ fn missing(actor: &str, certificate: &Path) -> CliError {
 /// Whether the host of `host:port` is a loopback address.
 fn is_loopback(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let host = host.trim_start_matches('[').trim_end_matches(']');
-    host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    e2l_daemon::is_loopback(host)
 }
 
 #[cfg(test)]

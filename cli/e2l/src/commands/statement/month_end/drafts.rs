@@ -79,10 +79,10 @@ impl Bill {
 
     /// Holds this bill only, unless the error would meet all others too.
     pub fn hold_unless_fatal(&mut self, error: CliError) -> CliResult<()> {
-        match error.cause() == Cause::Network {
-            true => return Err(error),
-            false => self.hold(error),
+        if error.cause() == Cause::Network {
+            return Err(error);
         }
+        self.hold(error);
         Ok(())
     }
 }
