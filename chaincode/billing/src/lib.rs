@@ -13,11 +13,14 @@ use billing_terms::{
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
 use registry::StoredRegistry;
+use serde_json::value::RawValue;
 
 wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
-/// Name of the only function that writes state.
+/// Name of the function that takes one message.
 const SAY: &str = "say";
+/// Name of the function that takes a list of messages, and applies all or none.
+const SAY_ALL: &str = "say_all";
 /// An actor that has used up [`MAX_SAID`] may still undo earlier messages, with messages of at most this many
 /// bytes.
 const MAX_UNDOING: u32 = 512;
@@ -31,8 +34,8 @@ fn reject(message: impl Into<String>) -> Rejection {
     }
 }
 
-/// Validates a message, applies it, and appends it to its logs.
-fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
+/// Validates a message and applies it. `append` adds it to a log.
+fn say(context: &CallContext, argument: &[u8], append: &dyn Fn(&[u8]) -> u64) -> Result<(), Rejection> {
     if !billing_terms::ROLES.contains(&context.role.as_str()) {
         return Err(reject(format!(
             "`say` is for the roles admin and finance; {} of {} has the role `{}`",
@@ -51,7 +54,6 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         height: context.height,
         time_nano: context.block_time_nano,
     };
-    let append = |log: &[u8]| logs::append_argument(log, 0, length);
     match &message.deed {
         TariffAction::Inherit(_) => return Err(reject("only the contract says `inherit`")),
         TariffAction::Publish(_) if context.actor != message.issuer => {
@@ -79,7 +81,15 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
             }
         }
     }
-    Ok(Vec::new())
+    Ok(())
+}
+
+fn say_all(context: &CallContext, argument: &[u8]) -> Result<(), Rejection> {
+    let messages: Vec<&RawValue> = serde_json::from_slice(argument)
+        .map_err(|error| reject(format!("this is no list of messages: {error}")))?;
+    // Each entry is a copy, so that reading one does not load the others.
+    let mut messages = messages.iter().map(|message| message.get().as_bytes());
+    messages.try_for_each(|message| say(context, message, &|log| logs::append(log, message)))
 }
 
 /// Applies a message to the [`Exchange`] of its tariff or account. `append` adds the message to a log.
@@ -199,6 +209,11 @@ impl Guest for Billing {
                     "Says something about a tariff, a plan, an account or a statement: see `e2l tariff`, `e2l customer` and `e2l statement`.",
                 ),
                 function(
+                    SAY_ALL,
+                    FunctionKind::Invoke,
+                    "Says a list of such messages: all, or none.",
+                ),
+                function(
                     "standing",
                     FunctionKind::Query,
                     "How far a tariff and its statements have come: \"ISSUER/TARIFF\".",
@@ -209,11 +224,15 @@ impl Guest for Billing {
 
     fn invoke(context: CallContext, function: String, argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {
         match function.as_str() {
-            SAY => say(&context, &argument),
+            SAY => say(&context, &argument, &|log| {
+                logs::append_argument(log, 0, argument.len() as u32)
+            }),
+            SAY_ALL => say_all(&context, &argument),
             other => Err(reject(format!(
-                "there is no function `{other}` that changes anything; there is `{SAY}`"
+                "there is no function `{other}` that changes anything; there are `{SAY}` and `{SAY_ALL}`"
             ))),
         }
+        .map(|()| Vec::new())
     }
 
     fn query(_: CallContext, function: String, argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {

@@ -144,7 +144,7 @@ function history({ said, summary, statement }, { provider }) {
     const [[kind, { line = 0, reason, text }]] = Object.entries(deed);
     const receipt = async () => save(await (await worded(request(`/bills/${summary.number}/receipts/${tx_id}`))).blob(), `receipt-${statement.customer}-${tx_id.slice(0, 12)}.json`);
     const words = reason || text;
-    return item(t(`deed.${kind}`, { line, provider: provider.name }), [words && quote(words), moment(time)], action(t("receipt"), receipt, "plain"));
+    return item(t(`deed.${kind}`, { line, provider: provider.name }), [words && quote(words), moment(time)], kind !== "issue" && action(t("receipt"), receipt, "plain"));
   });
   return card(t("history.title"), rows, note(t("history.note")));
 }

@@ -44,9 +44,17 @@ impl Calendar {
     /// Returns the calendar month that contains a time, clamped to the range of `i64`.
     pub fn month(&self, nano: i64) -> Range<i64> {
         let date = self.local(nano).date();
-        let next = date.last_of_month().tomorrow().ok();
-        self.start(date.first_of_month()).unwrap_or(i64::MIN)
-            ..next.and_then(|next| self.start(next)).unwrap_or(i64::MAX)
+        self.start(date.first_of_month()).unwrap_or(i64::MIN)..self.end(date.last_of_month())
+    }
+
+    /// Returns the end of the day that contains a moment.
+    pub fn end_of_day(&self, nano: i64) -> i64 {
+        self.end(self.local(nano).date())
+    }
+
+    fn end(&self, date: Date) -> i64 {
+        let next = date.tomorrow().ok();
+        next.and_then(|next| self.start(next)).unwrap_or(i64::MAX)
     }
 
     /// Formats a time in this time zone: `2026-12-01 00:00:00`.

@@ -13,6 +13,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use axum::{Json, Router};
 use e2l_billing::Salted;
+use e2l_billing::contract::TariffAction;
 use e2l_console::bearer;
 use e2l_customers::{Customer, Link};
 use e2l_query::{AccountQuestion, Time};
@@ -182,6 +183,8 @@ async fn receipt(
             let (record, _) = portal.released(&link.handle, number)?;
             let message = record
                 .messages_about(number)
+                // The transaction that issues a bill may issue other customers' too.
+                .filter(|said| !matches!(said.deed, TariffAction::Issue(_)))
                 .find(|said| said.transaction.to_string() == id);
             let message = message.ok_or_else(|| Problem::not_found("receipt"))?;
             portal.backend.receipt(&message.transaction).map(Json)

@@ -235,6 +235,7 @@ pub(super) fn whole(
     });
     let mut deciding: Vec<EventRef> = deciding.collect();
     deciding.sort_by_key(|event| event.time_nano);
+    deciding.shrink_to_fit();
     let mut placed = events.iter().map(|(_, event)| event).zip(entries).enumerate();
     let last_sign = placed
         .rfind(|(at, (event, _))| is_sign_of_life(&event.action, restated.is_some_and(|first| first < *at)));

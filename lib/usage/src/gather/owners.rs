@@ -38,30 +38,34 @@ fn complete_after(lacks_until: i64) -> i64 {
 /// The entries of a range, sorted out.
 #[derive(Default)]
 struct Sorted {
-    /// Each container's events, by id and collector.
-    events: BTreeMap<String, BTreeMap<Recorder, Vec<LogEntry>>>,
+    /// Each container's events, by id.
+    events: BTreeMap<String, Vec<LogEntry>>,
     /// All collectors, each with its entries that name unconfirmed runs.
     doubts: BTreeMap<Recorder, Vec<LogEntry>>,
 }
 
 impl Sorted {
-    fn add(&mut self, recorder: Recorder, mut entry: LogEntry) -> Result<(), Unproven> {
-        let doubts = self.doubts.entry(recorder.clone()).or_default();
+    fn add(&mut self, recorder: Recorder, entry: LogEntry) -> Result<(), Unproven> {
+        let doubts = self.doubts.entry(recorder).or_default();
         match subject(&entry)? {
-            Subject::Container(id) => {
-                let history = self
-                    .events
-                    .entry(id.to_owned())
-                    .or_default()
-                    .entry(recorder)
-                    .or_default();
-                entry.position = history.len() as u64;
-                history.push(entry);
-            }
+            Subject::Container(id) => self.events.entry(id.to_owned()).or_default().push(entry),
             _ => doubts.push(entry),
         }
         Ok(())
     }
+}
+
+/// Divides a container's events by collector, and numbers each one's from 0.
+fn by_collector(entries: Vec<LogEntry>) -> BTreeMap<Recorder, Vec<LogEntry>> {
+    let mut histories = BTreeMap::<_, Vec<_>>::new();
+    for mut entry in entries {
+        let history = histories
+            .entry(Recorder::from(&*entry.provenance.sender))
+            .or_default();
+        entry.position = history.len() as u64;
+        history.push(entry);
+    }
+    histories
 }
 
 pub(super) fn subject(entry: &LogEntry) -> Result<Subject<'_>, Unproven> {
@@ -188,7 +192,9 @@ impl<S: Source> Gatherer<'_, S> {
         for (recorder, _) in &lacking {
             sorted.doubts.entry(recorder.clone()).or_default();
         }
-        for (id, recordings) in sorted.events {
+        containers.reserve_exact(sorted.events.len());
+        for (id, entries) in sorted.events {
+            let recordings = by_collector(entries);
             // Only histories show which collector has recorded a container first.
             let is_shared = recordings.len() > 1;
             let is_listed = |entry: &LogEntry| entry.provenance.block_time_nano <= self.listed_nano;

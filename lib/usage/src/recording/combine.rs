@@ -156,13 +156,11 @@ fn lift_cap(
 
 /// Separates the earliest recording of each container from the later ones.
 pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<Identity, Vec<Container>>) {
-    containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
-    let (mut firsts, mut seen, mut others) = (Vec::new(), BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
-    for container in containers {
-        match seen.replace(container.identity()) {
-            Some(identity) => others.entry(identity).or_default().push(container),
-            None => firsts.push(container),
-        }
+    // Containers are large, so all this happens in place.
+    containers.sort_by_cached_key(|container| (container.id.clone(), container.begun()));
+    let (mut seen, mut others) = (BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
+    for container in containers.extract_if(.., |container| !seen.insert(container.identity())) {
+        others.entry(container.identity()).or_default().push(container);
     }
-    (firsts, others)
+    (containers, others)
 }

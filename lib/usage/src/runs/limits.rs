@@ -95,6 +95,8 @@ impl LimitHistory {
             is_change: false,
             ..reading.clone()
         }));
+        // Most containers have one, and a first push would make room for four.
+        self.readings.reserve_exact(usize::from(self.readings.is_empty()));
         self.readings.push(reading);
     }
 
