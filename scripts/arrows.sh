@@ -24,7 +24,7 @@ only rusqlite e2l-customers
 only spiffe e2l-identity
 
 # The pure core knows nothing of the outside.
-for pure in e2l-core e2l-ledger e2l-reader e2l-usage e2l-billing e2l-query; do
+for pure in e2l-core e2l-ledger e2l-reader e2l-usage e2l-billing e2l-timestamp e2l-query; do
     for outside in tokio tonic rocksdb rustls openraft wasmtime; do
         if cargo tree -p "$pure" --locked --offline -e normal --prefix none | grep -q "^$outside "; then
             echo "arrows: $pure is pure and depends on $outside" >&2

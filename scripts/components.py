@@ -1,7 +1,7 @@
 """Lists what a release is made of: scripts/components.py PEER_DIRECTORY OUT
 
 Writes the contracts of that peer's genesis with their digests into OUT/contracts, and OUT/sbom.cdx.json (CycloneDX 1.5). The SBOM has
-each crate that the programs, the console's verifier or the contracts link. RocksDB, jemalloc, LZ4 and Zstandard are inside their
+each crate that the programs, the browsers' verifiers or the contracts link. RocksDB, jemalloc, LZ4 and Zstandard are inside their
 `-sys` crates, whose versions name theirs.
 """
 import json
@@ -13,7 +13,7 @@ import sys
 WASM = ["--target", "wasm32-unknown-unknown", "--manifest-path"]
 ROOTS = [
     ["-p", "e2l-cli", "-p", "e2l-peer", "-p", "e2l-collector"],
-    [*WASM, "cli/console/verifier/Cargo.toml"],
+    [*WASM, "cli/console/verifier/Cargo.toml", "--workspace"],
     [*WASM, "chaincode/eventdb/Cargo.toml"],
     [*WASM, "chaincode/billing/Cargo.toml"],
 ]

@@ -74,6 +74,7 @@ find_missing() {
     fi
     [ "$with_tests" = yes ] || return 0
     can_make_venv || need python3-venv "blake3 and cryptography from PyPI for it (scripts/python.sh)"
+    has_tool openssl || need openssl "is the time-stamping authority of the tests"
     has_tool ip || need iproute2 "network namespaces of the Swarm test"
     has_tool iptables || need iptables "Docker engines of the Swarm test"
     is_static_busybox || need busybox-static "image of the test containers; no registry is used"

@@ -71,7 +71,7 @@ portal:
   # For the bills and eight copies of the ledger.
   storage: 100Gi
   storageClassName: ""
-  # Settings, such as E2L_PORTAL_MONTH_END_DAY: 2.
+  # Settings, such as E2L_PORTAL_MONTH_END_DAY: 2, or E2L_STAMP_AUTHORITIES.
   env: {}
   resources:
     requests: {cpu: 100m, memory: 128Mi}

@@ -118,3 +118,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "Mails or webhooks are not delivered. Run e2l portal outbox." }
+  - interval: 1m
+    input_series: [{ series: 'e2l_portal_stamp_overdue', values: 0x9 1x20 }]
+    alert_rule_test:
+      - { alertname: E2lStampOverdue, eval_time: 9m }
+      - alertname: E2lStampOverdue
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "No time stamp for over a day. After seven, bills lose their proof. Run e2l doctor." }

@@ -76,3 +76,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Mails or webhooks are not delivered. Run e2l portal outbox."
+      - alert: E2lStampOverdue
+        expr: e2l_portal_stamp_overdue > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "No time stamp for over a day. After seven, bills lose their proof. Run e2l doctor."

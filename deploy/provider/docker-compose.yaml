@@ -14,7 +14,7 @@ services:
   init:
     <<: *confined
     image: e2l:0.1.0
-    command: [portal, init, --name, "${NAME}", --url, "${URL}", --address, "peer:7051"]
+    command: [portal, init, --name, "${NAME}", --url, "${URL}", --address, "peer:7051", --stamp-authorities, "${STAMP_AUTHORITIES:?name one in .env, or none}"]
     environment: { E2L_NETWORK: keys/network }
     volumes:
       - keys:/var/lib/e2l/keys
@@ -49,6 +49,7 @@ services:
       E2L_PORTAL_LISTEN: 0.0.0.0:7800
       # The port is published on loopback only.
       E2L_PORTAL_BEHIND_PROXY: "true"
+      E2L_STAMP_AUTHORITIES: ${STAMP_AUTHORITIES}
       E2L_TIMEOUT: 30s
     ports: ["127.0.0.1:7800:7800"]
     volumes: ["portal:/var/lib/e2l/portal"]

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Verifies bills of version 2, from docs/spec alone.
 
-Usage: bill.py GENESIS BILL...
+Usage: bill.py GENESIS [--trust ROOTS.pem] BILL...
 
 A bill verifies if its proofs hold and are complete, its statement follows from them by rules 2 and is the one that its issuer
 has signed, and its page is the one that the template gives. That is no verdict: a cancelled or contradicted bill verifies too.
+With roots of time-stamping authorities, it also says what their stamps do not vouch for.
 """
 import base64
 import json
@@ -23,6 +24,7 @@ from typing import Any
 import billing_rules as rules
 import check_vectors as formats
 import jinja2
+import stamps
 from accounts import Account, buyer_of
 from bill_proofs import (
     DAY,
@@ -314,6 +316,21 @@ class Computation:
                     yield {"witness": actor, "container": life.container.id, "name": life.container.name,
                            "seconds": exact(Fraction(length, SECOND))}
 
+    def unstamped(self, packed: bytes, roots: Path, statement: Json) -> Fraction | None:
+        def by_day(issue: Issue, views: list[View]) -> stamps.Days:
+            containers = [one for view in views for one in view.containers]
+            return stamps.by_day(issue, rules.lines_of(issue, containers), [Life(one, one.recordings) for one in containers])
+
+        charged = [(one.statement, one.now.amount - one.before.amount) for one in self.corrections if one.now.amount > one.before.amount]
+        raised: stamps.Days = {}
+        for issue in (one for one in self.issue.earlier if one.json["number"] in dict(charged)):
+            now, height = self.read(issue, self.height, issue.closing()), self.issue.earlier[-1].json["height"]
+            before = by_day(issue, [self.exchange.view(self.ledger, issue, view.actor, height, issue.closing(), view) for view in now])
+            raised |= {day: amount - before[day] for day, amount in by_day(issue, now).items()}
+        of = self.ledger.anchor.network, f"{statement['issuer']}/{statement['tariff']}", statement["currency"], self.decimals
+        billed = stamps.Amounts(of, self.issue.period[0], by_day(self.issue, self.views), raised)
+        return stamps.unstamped(billed, sum((amount for _, amount in charged), ZERO), Fraction(statement["rounding"]), stamps.counting(packed, roots))
+
     def reporting(self) -> list[Json]:
         collectors = sorted((one for view in self.views for one in view.collectors.values()), key=lambda one: one.name)
         newest = max((one.last for one in collectors), default=-EVER)
@@ -419,14 +436,17 @@ def find_issue(exchange: Exchange, statement: Json) -> Issue:
     return exchange.next_issue(fields, nanoseconds(statement["until"]), None)
 
 
-def verify(genesis: Json, bill: bytes) -> None:
+def verify(genesis: Json, bill: bytes, roots: Path | None) -> str:
+    """Returns what the stamps vouch for, if there are roots."""
     text = bill.decode("utf-8-sig").replace("\r\n", "\n").rstrip("\n")
     require(OPENING in text and text.endswith(CLOSING), "it is no bill")
     file = parse(text.partition(OPENING)[2].removesuffix(CLOSING).replace("\n", ""))
-    fields = ["kind", "version", "statement", *(["buyer"] if "buyer" in file else []), "agreements", "proofs"]
-    require(list(file) == fields, "the file has other fields than a statement's")
+    fields = ["kind", "version", "statement", "buyer", "genesis", "stamps", "agreements", "proofs"]
+    require(list(file) == [name for name in fields if name in file or name not in ("buyer", "stamps")], "the file has other fields than a statement's")
     require(compact([file["kind"], file["version"]]) == '["statement",2]', "it is no statement of version 2")
     claimed, ledger = file["statement"], Ledger(genesis, base64.b64decode(file["proofs"], validate=True))
+    carried = formats.digest("genesis", base64.b64decode(file["genesis"], validate=True))
+    require(carried == ledger.anchor.network, "it carries the genesis of another network")
     exchange = (Account if "account" in claimed else Exchange)(ledger, claimed["issuer"], claimed["tariff"])
     issue = find_issue(exchange, claimed)
     require(issue.json["rules"] == 2, "the statement has other rules than 2")
@@ -453,11 +473,19 @@ def verify(genesis: Json, bill: bytes) -> None:
     written = page + OPENING + "\n".join(file_lines(file)) + CLOSING
     for number, (found, expected) in enumerate(zip_longest(text.split("\n"), written.split("\n")), 1):
         require(found == expected, f"line {number} of the page is {found!r}, but should be {expected!r}")
+    if not roots:
+        return ""
+    packed = base64.b64decode(file["stamps"], validate=True) if "stamps" in file and isinstance(exchange, Account) else None
+    amount = computation.unstamped(packed, roots, statement) if packed else None
+    return "; no time stamp counts" if amount is None else f"; unstamped: {fixed(amount, computation.decimals)}"
 
 
 def main(arguments: list[str]) -> int:
+    roots = None
+    if arguments[1:2] == ["--trust"] and arguments[2:]:
+        roots, arguments = Path(arguments[2]), arguments[:1] + arguments[3:]
     if len(arguments) < 2:
-        print("usage: bill.py GENESIS BILL...", file=sys.stderr)
+        print("usage: bill.py GENESIS [--trust ROOTS.pem] BILL...", file=sys.stderr)
         return 2
     try:
         genesis = parse(Path(arguments[0]).read_bytes())
@@ -471,8 +499,7 @@ def main(arguments: list[str]) -> int:
     status = 0
     for path in arguments[1:]:
         try:
-            verify(genesis, Path(path).read_bytes())
-            print(f"{path}: verified")
+            print(f"{path}: verified{verify(genesis, Path(path).read_bytes(), roots)}")
             continue
         except (Refused, OSError) as error:
             reason = str(error)

@@ -329,7 +329,7 @@ def verify_offline(page, bill, total, demo):
     page.browser.execute_cdp_cmd("Network.enable", {})
     page.browser.execute_cdp_cmd("Network.emulateNetworkConditions", {"offline": True, "latency": 0, "downloadThroughput": 0, "uploadThroughput": 0})
     page.browser.get((demo / "verify.html").as_uri())
-    page.find("#genesis input")[0].send_keys(str(demo / "genesis.json"))
+    page.find("#files input")[0].send_keys(str(demo / "genesis.json"))
     for name, before, after, verdict in [
         ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid: do not pay it\nIts page was changed: it shows “Total, EUR 1.00”"),
         ("unchanged", "\n", "\r\n", "This bill is valid: every charge"),
@@ -337,7 +337,7 @@ def verify_offline(page, bill, total, demo):
     ]:
         file = page.directory / f"{name}.html"
         file.write_bytes(text.replace(before, after).encode())
-        page.find("#bill input")[0].send_keys(str(file))
+        page.find("#files input")[0].send_keys(str(file))
         page.until(verdict, lambda: verdict in page.text())
         assert bool(page.find("iframe")) == (name == "unchanged")
         page.shoot(f"verify-{name}")
@@ -400,8 +400,7 @@ def verdicts(page, cases):
         page.check(f"verdict-{verdict}")
     for file, verdict, words in cases["files"]:
         page.browser.get(Path(cases["page"]).as_uri())
-        page.find("#genesis input")[0].send_keys(cases["genesis"])
-        page.find("#bill input")[0].send_keys(file)
+        page.find("#files input")[0].send_keys(f"{cases['genesis']}\n{file}")
         page.says(words)
         assert page.find(f"#result.{verdict}"), page.text()
         page.shoot(f"verify-{verdict}")

@@ -13,6 +13,7 @@ import os
 import re
 import signal
 import socket
+import sqlite3
 import ssl
 import subprocess
 import sys
@@ -25,6 +26,7 @@ from pathlib import Path
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
+from authority import Authority
 from console import NETWORK_CHANGED, open_browser
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -472,7 +474,8 @@ def try_others_names(portal):
     secret = portal.link("alpaca").split("#")[1]
     portal.api("POST", "/customers/bison/bills/1/disputes", {"line": 1, "reason": "bison objects"}, 201)
     portal.api("POST", "/customers/alpaca/bills/1/disputes", {"line": 1, "reason": "alpaca objects"}, 201)
-    own, foreign = (json.loads(portal.send("GET", "/account/bills/1", one)[1])["answer"]["said"][0]["tx_id"] for one in [secret, portal.link("bison").split("#")[1]])
+    (issue, own), (_, foreign) = ([said["tx_id"] for said in json.loads(portal.send("GET", "/account/bills/1", one)[1])["answer"]["said"][:2]]
+                                  for one in [secret, portal.link("bison").split("#")[1]])
 
     def ask(method, path, body=None):
         status, text, _ = portal.send(method, path, portal.link("alpaca").split("#")[1], body)
@@ -483,7 +486,8 @@ def try_others_names(portal):
         status, text = ask("GET", f"/account{path}?customer=bison&account=provider/bison")
         assert status == 200 and b"alpaca" in unpacked(text), path
         assert b"alpaca-job" in unpacked(text) or path.count("/") != 2
-    assert ask("GET", f"/account/bills/1/receipts/{foreign}") == ask("GET", f"/account/bills/1/receipts/{'0' * 64}") == (404, '{"code":"not_found"}')
+    for transaction in [foreign, issue, "0" * 64]:
+        assert ask("GET", f"/account/bills/1/receipts/{transaction}") == (404, '{"code":"not_found"}')
 
     described = json.loads(portal.send("GET", "/api/v1/openapi.json", "")[1])["paths"]
     endpoints = [(method.upper(), "/api/v1" + path) for path, methods in described.items() for method in methods]
@@ -559,6 +563,114 @@ def stall(*peers):
         assert portal.api("GET", "/disputes")["items"][0]["answers"] == ["It is right"]
 
 
+def verify(*arguments, code):
+    """`e2l verify` of a customer, who has no network."""
+    done = subprocess.run([E2L, "verify", *arguments], capture_output=True, text=True, check=False, cwd=ROOT / "bills",
+                          env={"HOME": str(ROOT / "customer")})
+    assert done.returncode == code, (arguments, done.stdout, done.stderr)
+    return " ".join((done.stdout + done.stderr).split())
+
+
+def stamp_and_issue(authority, today):
+    """Leaves the bills of `dingo`, who came three days ago, and of the others."""
+    e2l("customer", "add", "dingo", "--plan", "basic", "--name", "Dingo", "--from", str(today - datetime.timedelta(3)))
+    assert "no time-stamping authority is named" in e2l("statement", "stamp", code=2)
+    late, url = Authority(ROOT / "late").serve(ahead=86400), authority.serve()
+    os.environ["E2L_STAMP_AUTHORITIES"] = f"http://127.0.0.1:{free_port()}, {late}, {url}"
+    said = " ".join(e2l("doctor", code=1).split())
+    assert "is not this machine's" in said and "no public root certifies Test signer" in said, said
+    e2l("statement", "stamp")
+
+    issue = ["statement", "issue", "--all", "--out", ROOT / "bills", "--until"]
+    authority.is_down = True
+    assert "Nothing is issued" in " ".join(e2l(*issue, str(today - datetime.timedelta(2)), code=2).split())
+    assert json.loads(e2l("statement", "list", "-o", "json")) == []
+    authority.is_down, authority.requests = False, 0
+    e2l(*issue, str(today - datetime.timedelta(2)))
+    assert authority.requests == 1
+    e2l("statement", "issue", "--customer", "dingo", "--until", f"{today - datetime.timedelta(1)}T12:00", "--out", ROOT / "bills/dingo-2.html")
+    del os.environ["E2L_STAMP_AUTHORITIES"]
+    assert "your settings lack the authority" in " ".join(e2l("statement", "issue", "--customer", "dingo", "--until", str(today), code=1).split())
+    return url
+
+
+def verify_on_page(authority, fingerprint):
+    (ROOT / "verify.html").write_text(e2l("verify-page"))
+    assert (ROOT / "verify.html").stat().st_size <= 2_000_000
+    with Page((ROOT / "verify.html").as_uri(), 900) as page:
+        def drop(*files):
+            page.browser.refresh()
+            page.find("#files input").send_keys("\n".join(str(ROOT / "bills" / file) for file in files))
+
+        drop("dingo-1.html")
+        page.says("undecided", "Test signer, is not certified by a trusted root")
+        drop("dingo-2.html", "dingo-1.html", authority.root)
+        page.says("This bill is valid", "provider/dingo/2", "it continues provider/dingo/1")
+        drop("dingo-2.html", "bison-1.html")
+        page.says("cannot be checked", "not for the same account")
+        drop("dingo-1.html", authority.root)
+        page.says("undecided", "network is NEW to you", "Test signer, by time stamps")
+        page.browser.save_screenshot(str(SHOTS / "verify-new-network.png"))
+        for typed, verdict in [("0" * 64, "another network than your fingerprint"), (fingerprint.upper(), "This bill is valid")]:
+            page.find("#network input").clear()
+            page.find("#network input").send_keys(typed + "\n")
+            page.says(verdict)
+        drop("dingo-2.html", authority.root)
+        page.says("This bill is valid", "provider/dingo/2")
+        page.browser.save_screenshot(str(SHOTS / "verify-stamped.png"))
+
+
+def stamp_by_portal(authority, url):
+    """It stamps once a day. Its page notices a changed record."""
+    metrics, os.environ["E2L_STAMP_AUTHORITIES"] = free_port(), url
+
+    def is_overdue():
+        return "\ne2l_portal_stamp_overdue 1" in urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics").read().decode()
+
+    with sqlite3.connect(ROOT / "actors/provider/admin/customers.db") as file:
+        file.execute("UPDATE tokens SET time = time - 2 * 86400000000000")
+    authority.is_down = True
+    with Portal(f'metrics.listen = "127.0.0.1:{metrics}"') as portal:
+        assert "503" in until("the stamp fails", lambda: portal.api("GET", "/status")["stamp_error"]) and is_overdue()
+        authority.is_down = False
+        until("the portal has caught up", lambda: not is_overdue() and not portal.api("GET", "/status")["stamp_error"])
+        with Page(portal.link("bison"), 900) as page:
+            page.check("remembered")
+            page.browser.execute_script("""
+                const [key] = Object.keys(localStorage), seen = JSON.parse(localStorage[key]);
+                seen.logs["eventdb:owner/provider/project=bison-site"].length -= 1;
+                localStorage[key] = JSON.stringify(seen);""")
+            for _ in range(2):
+                page.browser.refresh()
+                page.says("The record has CHANGED")
+            page.browser.save_screenshot(str(SHOTS / "portal-changed.png"))
+            page.click("I know why: show the changed record")
+            page.check("remembered")
+
+
+def stamps():
+    authority = Authority(ROOT / "authority")
+    url = stamp_and_issue(authority, datetime.datetime.now(datetime.UTC).date())
+    trust = ["--trust", authority.root]
+    assert "nobody but Example Hosting" in verify("dingo-1.html", code=3)
+    said = verify("dingo-1.html", *trust, code=3)
+    assert "network is NEW to you" in said, said
+    fingerprint = re.search("fingerprint ([0-9a-f]{64})", said)[1]
+    assert "it continues provider/dingo/1" in verify("dingo-2.html", "--previous", "dingo-1.html", *trust, code=0)
+    verify("dingo-1.html", "--genesis", ROOT / "genesis.json", *trust, code=0)
+    assert "another network" in verify("dingo-1.html", "--fingerprint", "0" * 64, *trust, code=1)
+    verify("dingo-2.html", *trust, code=3)
+    verify("dingo-1.html", "--fingerprint", fingerprint, *trust, code=0)
+    assert "Test signer, by time stamps" in verify("dingo-2.html", *trust, code=0)
+    # Nobody has stamped the beginning of last month.
+    assert f"NO TIME STAMP from within seven days: {MONTH}-01 to" in verify("bison-1.html", *trust, code=3)
+    data = (ROOT / "bills/dingo-1.html").read_text().replace("\n", "")
+    packed = zlib.decompress(base64.b64decode(re.search('"stamps":"(.*?)"', data)[1]))
+    assert b"dingo" in packed and not re.search(b"alpaca|bison|coyote", packed)
+    verify_on_page(authority, fingerprint)
+    stamp_by_portal(authority, url)
+
+
 def schemathesis():
     environment = E2L.parent.parent / "schemathesis"
     if not (environment / "bin/schemathesis").exists():
@@ -572,4 +684,4 @@ def schemathesis():
 
 
 if __name__ == "__main__":
-    {"browser": browser, "messages": messages, "api": api, "stall": stall, "schemathesis": schemathesis}[sys.argv[4]](*sys.argv[5:])
+    {"browser": browser, "messages": messages, "api": api, "stall": stall, "stamps": stamps, "schemathesis": schemathesis}[sys.argv[4]](*sys.argv[5:])

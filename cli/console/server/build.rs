@@ -1,5 +1,5 @@
-//! Compiles the console's verifier to WebAssembly. The server embeds the result, so the verifier that a
-//! browser runs always matches the current source.
+//! Compiles the verifiers of the console and of `verify.html` to WebAssembly. The server embeds them, so the verifier
+//! that a browser runs always matches the current source.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -9,6 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const TARGET: &str = "wasm32-unknown-unknown";
+/// The verifiers' packages, each with its profile.
+const MODULES: [(&str, &str); 2] = [("console-verifier", "release"), ("bill-verifier", "small")];
+/// Cargo mixes the paths of crates outside a workspace into their symbols. It gets the repository as this open directory, so
+/// that each clone gives the same bytes.
+const ROOT: &str = "/proc/self/fd/200";
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = Path::new(&env::var("CARGO_MANIFEST_DIR")?)
@@ -23,36 +28,38 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Keep this machine's paths out of the compiled module.
     let flags = [
         "-Ctarget-feature=+simd128".to_owned(),
-        format!("--remap-path-prefix={}=/event2ledger", root.display()),
+        format!("--remap-path-prefix={ROOT}=/event2ledger"),
         format!("--remap-path-prefix={cargo_home}=/cargo"),
     ];
-    let status = Command::new(env::var("CARGO")?)
-        .current_dir(&source)
-        .args([
-            "build",
-            "--release",
-            "--locked",
-            "--target",
-            TARGET,
-            "--target-dir",
-        ])
-        .arg(&directory)
-        .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"))
-        .env_remove("RUSTC_WORKSPACE_WRAPPER")
-        .status()?;
-    if !status.success() {
-        return Err(format!(
-            "the console's verifier does not compile. If the target {TARGET} is missing, run `make setup`"
-        )
-        .into());
+    let compile = |(package, profile)| {
+        let manifest = format!("{ROOT}/cli/console/verifier/Cargo.toml");
+        Command::new("bash")
+            .current_dir(&root)
+            .args(["-c", r#"exec "$CARGO" "$@" 200<."#, "cargo", "build", "--locked"])
+            .args(["--manifest-path", &manifest, "--package", package])
+            .args(["--profile", profile, "--target", TARGET, "--target-dir"])
+            .arg(directory.join(package))
+            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"))
+            .env_remove("RUSTC_WORKSPACE_WRAPPER")
+            .spawn()
+    };
+    let mut sources = Vec::new();
+    // Both at once: most of their time goes to link-time optimisation, on one core.
+    for ((package, profile), child) in MODULES.into_iter().zip(MODULES.map(compile)) {
+        if !child?.wait()?.success() {
+            let next = format!("If the target {TARGET} is missing, run `make setup`");
+            return Err(format!("{package} does not compile. {next}").into());
+        }
+        let name = package.replace('-', "_") + ".wasm";
+        let module = directory.join(package).join(TARGET).join(profile).join(&name);
+        fs::copy(&module, out.join(name))?;
+        // cargo lists the module's sources as `MODULE: SOURCE SOURCE ...`.
+        let listed = fs::read_to_string(module.with_extension("d"))?;
+        let own = listed
+            .split_whitespace()
+            .filter_map(|path| Path::new(path).strip_prefix(ROOT).ok());
+        sources.extend(own.map(|path| root.join(path)));
     }
-    let module = directory.join(TARGET).join("release/console_verifier.wasm");
-    fs::copy(&module, out.join("verifier.wasm"))?;
-
-    // cargo lists the module's sources as `MODULE: SOURCE SOURCE ...`, and escapes spaces in paths.
-    let listed = fs::read_to_string(module.with_extension("d"))?.replace("\\ ", "\0");
-    let sources = listed.split_whitespace().skip(1);
-    let sources = Vec::from_iter(sources.map(|path| PathBuf::from(path.replace('\0', " "))));
     // Cargo's list omits the `Cargo.toml` files, so look for them above each source file.
     let directories = sources.iter().flat_map(|path| path.ancestors());
     let manifests = directories.map(|directory| directory.join("Cargo.toml"));

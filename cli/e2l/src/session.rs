@@ -19,6 +19,7 @@ use e2l_identity::{
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, Digest, GenesisFile, Header, InForce, Role, Signer};
+use e2l_portal::Authority;
 use e2l_transport::wire;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
@@ -39,6 +40,7 @@ pub struct Session {
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
     customers: PathBuf,
+    authorities: Vec<Authority>,
     read_limit: u64,
     allowed: Vec<Override>,
     /// Actors whose peers are asked first.
@@ -104,6 +106,7 @@ impl Session {
         });
         Ok(Self {
             customers,
+            authorities: settings.authorities,
             flags,
             warnings: None,
             client: LedgerClient::following(peers, &tls, options, introduction)?,
@@ -366,6 +369,11 @@ impl Session {
     /// The file cannot be read.
     pub fn customers(&self) -> CliResult<CustomerFile> {
         Ok(CustomerFile::open(&self.customers)?)
+    }
+
+    /// Returns the time-stamping authorities that the settings name.
+    pub fn authorities(&self) -> &[Authority] {
+        &self.authorities
     }
 
     /// Returns the header of the genesis block.

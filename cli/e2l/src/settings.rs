@@ -8,6 +8,7 @@ use crate::values::limits::parse_size;
 use crate::values::overrides::Override;
 use e2l_devnet::NetworkDir;
 use e2l_devnet::Profile;
+use e2l_portal::Authority;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -112,6 +113,7 @@ impl Global {
             checkpoint: self.checkpoint(around, profile),
             customers: (set(around, "E2L_CUSTOMERS").map(PathBuf::from))
                 .or_else(|| profile?.customers.clone()),
+            authorities: authorities(around, profile)?,
             read_limit: self.read_limit(around)?,
             allowed: self.allow.clone(),
             place,
@@ -199,6 +201,26 @@ impl Global {
     }
 }
 
+/// Returns the time-stamping authorities that the environment or else the profile names.
+fn authorities(around: &Environment<'_>, profile: Option<&Profile>) -> CliResult<Vec<Authority>> {
+    let (place, text) = match (set(around, "E2L_STAMP_AUTHORITIES"), profile) {
+        (None, Some(profile)) => (
+            "the profile's stamp_authorities",
+            profile.stamp_authorities.join(","),
+        ),
+        (text, _) => ("E2L_STAMP_AUTHORITIES", text.unwrap_or_default()),
+    };
+    parse_authorities(&text).map_err(|why| CliError::usage(format!("{place}: {why}"), "correct it"))
+}
+
+/// Parses addresses that are separated by commas or spaces, or `none`.
+pub fn parse_authorities(text: &str) -> Result<Vec<Authority>, String> {
+    let addresses = text
+        .split([',', ' '])
+        .filter(|address| !["", "none"].contains(address));
+    addresses.map(str::parse).collect()
+}
+
 /// Returns the profile of this machine's portal, which applies when nothing else is named. Only root and the portal see it.
 fn installed_profile() -> PathBuf {
     Path::new(INSTALLED_DIR).join("portal/profile.toml")
@@ -224,6 +246,8 @@ pub struct Settings {
     pub checkpoint: Option<PathBuf>,
     /// The customers' file, unless it is the default one of a network's directory.
     pub customers: Option<PathBuf>,
+    /// The time-stamping authorities, in the order in which they are tried.
+    pub authorities: Vec<Authority>,
     /// Bytes of memory that one answer may take.
     pub read_limit: u64,
     /// The refusals that the caller overrides.

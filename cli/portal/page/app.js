@@ -3,6 +3,7 @@ import { action, save } from "../../console/page/actions.js";
 import { h, nodes, quote } from "../../console/page/draw.js";
 import { bill } from "./bill.js";
 import { check } from "./checking.js";
+import { recall, remember } from "./memory.js";
 import { overview } from "./overview.js";
 import { prefer, request, takeSecret } from "./server.js";
 import { errorText, LANGUAGES, moment, setLanguage, t } from "./texts.js";
@@ -85,11 +86,17 @@ async function show(loading = load()) {
   }
   draw();
   if (!proofs.packed) return;
-  const checked = await check(question, proofs.packed, holder.genesis);
+  const seen = recall(holder.customer);
+  const checked = await check(question, proofs.packed, holder.genesis, seen.logs);
   if (own !== round) return;
   if (checked.failed || checked.answer && canonical(checked.answer, question.runs) !== canonical(answer, question.runs)) {
     return fail(t("mark.failed"), h("p", {}, t("mark.failed.next", { provider: provider.name })), checked.failed && h("p", { class: "soft" }, quote(checked.failed)));
   }
+  if (checked.answer && (checked.changed || (seen.network ?? checked.network) !== checked.network)) {
+    const goOn = () => (remember(holder.customer, checked), show());
+    return fail(t("mark.changed"), h("p", {}, t("mark.changed.next", { provider: provider.name })), h("p", {}, action(t("mark.changed.accept"), goOn)));
+  }
+  if (checked.answer) remember(holder.customer, checked, seen.logs);
   Object.assign(answer, checked.answer);
   mark.className = checked.answer ? "verdict mark" : "verdict soft";
   mark.textContent = t(checked.answer ? "mark.checked" : "mark.unable");

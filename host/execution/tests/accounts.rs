@@ -1,16 +1,16 @@
 //! Plans and accounts: what the contract refuses, what an account pays, and what its bill shows.
 
-use crate::common::deep;
 use crate::common::hosting::{
     HOUR, Host, Hosting, as_plan, life, midnight, month, of_project, of_run, price_list,
 };
+use crate::common::{call, deep};
 use crate::private_bills::{assert_complete, decoded, one_euro, with};
 use e2l_billing::contract::{Extra, Issued, Tariff, TariffAction, Unit};
 use e2l_billing::{Statement, StatementFile};
 use e2l_event::labels::OWNER;
 use e2l_ledger::proof::{Anchor, LogPageProof};
 use e2l_ledger::{Canonical, LogEntry};
-use e2l_query::{InvalidBill, ReasonKind, verify_bill};
+use e2l_query::{InvalidBill, ReasonKind, Trust, verify_bill};
 use e2l_reader::Answers;
 use e2l_usage::DAY;
 use futures::executor::block_on;
@@ -359,7 +359,7 @@ fn keeping(file: &StatementFile, is_kept: impl Fn(&LogEntry) -> bool) -> Stateme
         }
     }
     let answers = Answers::from_whole(&borsh::to_vec(&(pages, no_changes)).unwrap()).unwrap();
-    StatementFile::new(file.statement.clone(), &answers, &[]).unwrap()
+    StatementFile::new(file.statement.clone(), &file.genesis().unwrap(), &answers, &[]).unwrap()
 }
 
 /// No verifier computes a higher total than the file's own.
@@ -422,5 +422,44 @@ fn only_the_issuer_vouches_for_a_bill_whose_acceptance_it_has_passed_on() {
             .unwrap();
         let reasons = Vec::from_iter(hosting.check(1).verdict.objections().map(|reason| reason.code));
         assert_eq!(reasons, [ReasonKind::IssuerOnly]);
+    });
+}
+
+#[test]
+fn a_list_of_messages_is_applied_in_order_or_not_at_all() {
+    deep(|| {
+        let mut hosting = hourly();
+        let opening = |handle: &str, project: &str| {
+            let change =
+                json!({ "from_nano": month(0), "plan": "hourly", "add": [format!("project={project}")] });
+            json!({ "issuer": "provider", "tariff": handle, "deed": { "change": change } })
+        };
+        let mut say_all = |list: Vec<serde_json::Value>| {
+            hosting.request(0, call("billing", "say_all", json!(list).to_string().as_bytes()))
+        };
+        let all = Vec::from_iter((0..32).map(|number| opening(&format!("c{number}"), &format!("p{number}"))));
+        assert_refused(
+            say_all([&all[..], &[opening("last", "p0")]].concat()),
+            "belongs to c0",
+        );
+        say_all(all).unwrap();
+        assert_eq!(hosting.about("c31").record().said.len(), 1);
+        assert_eq!(hosting.issue(month(1)).total, "0.00");
+    });
+}
+
+#[test]
+fn no_signature_vouches_for_the_bill_of_an_owner_that_was_handed_over() {
+    deep(|| {
+        let mut hosting = lent_for_two_weeks();
+        let file = issued_file(hosting.about("a"), month(1));
+        let anchor = Arc::new(Anchor::checked(&file.genesis().unwrap()));
+        let mut bill = block_on(verify_bill(&file, "", anchor, None)).unwrap();
+        bill.weigh(&Trust {
+            independent: vec!["developer".to_owned(), "user".to_owned()],
+            knows_network: true,
+            ..Trust::default()
+        });
+        assert_eq!(bill.verdict.reasons[0].code, ReasonKind::IssuerOnly);
     });
 }

@@ -15,7 +15,7 @@ use futures::executor::block_on;
 use host::RandomHost;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -48,6 +48,19 @@ fn write_bills(seed: u64, directory: &Path) {
     }
 }
 
+/// Returns the command that runs a script of the second implementation.
+pub fn python(script: &str) -> Command {
+    static PYTHON: LazyLock<Vec<u8>> = LazyLock::new(|| {
+        Command::new(repository().join("scripts/python.sh"))
+            .output()
+            .unwrap()
+            .stdout
+    });
+    let mut command = Command::new(str::from_utf8(&PYTHON).unwrap().trim());
+    command.arg(repository().join("tests/conformance").join(script));
+    command
+}
+
 /// Both verifiers accept each bill in a directory. Returns the number of bills.
 fn verify_bills(directory: &Path) -> usize {
     let genesis = directory.join("genesis.json");
@@ -64,15 +77,8 @@ fn verify_bills(directory: &Path) -> usize {
         );
         block_on(e2l_query::verify_bill(&file, &text, Arc::new(anchor), None)).unwrap();
     }
-    let python = Command::new(repository().join("scripts/python.sh"))
-        .output()
-        .unwrap()
-        .stdout;
-    let mut verifier = Command::new(String::from_utf8(python).unwrap().trim());
-    verifier
-        .arg(repository().join("tests/conformance/bill.py"))
-        .arg(genesis)
-        .args(&bills);
+    let mut verifier = python("bill.py");
+    verifier.arg(genesis).args(&bills);
     let output = verifier.output().unwrap();
     assert!(
         output.status.success(),

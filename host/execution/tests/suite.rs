@@ -13,5 +13,6 @@ mod preparations;
 mod private_bills;
 mod query_reads;
 mod random_bills;
+mod stamps;
 mod state_in_a_block;
 mod statements;

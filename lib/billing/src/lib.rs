@@ -54,13 +54,14 @@ mod tariff;
 pub use error::BillingError;
 pub use fetch::{Draft, Fetcher, Until, fetch_accounts};
 pub use file::{
-    Details, Salted, StatementFile, UnreadableFile, difference as page_difference, is_saved_by_browser,
-    pack_proofs, unpack_proofs,
+    Details, Leaf, Salted, Stamp, StatementFile, UnreadableFile, difference as page_difference,
+    is_saved_by_browser, pack_proofs, unpack_proofs,
 };
 pub use money::{Exact, decimals_of, exact, fixed, parse as parse_exact, round, shortened, sum_in_words};
 pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
 pub use pricing::cost::{ContainerCost, Cost};
 pub use pricing::coverage::Coverage;
+pub use pricing::daily::{DailyAmounts, STAMP_REACH, StampedDifference};
 pub use pricing::evidence::{Evidence, Recordings};
 pub use pricing::findings::Findings;
 pub use pricing::journal::{Dates, Sums};

@@ -1,4 +1,5 @@
-//! The SQLite file with the customers' names, addresses and the texts of their disputes, and with all that the portal keeps.
+//! The SQLite file with the customers' names, addresses and the texts of their disputes, with the time stamps, and with all that the
+//! portal keeps.
 
 use e2l_billing::Salted;
 use rusqlite::{Connection, OptionalExtension, Params, Row, TransactionBehavior};
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 /// A day in nanoseconds, the unit of the file's times.
 pub(crate) const DAY: i64 = 86_400_000_000_000;
 /// The version of the file's format.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 /// The default journal is deleted after each transaction, and these settings keep other copies off the disk.
 const SETTINGS: &str = "PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA busy_timeout = 30000;";
 const SCHEMA: &str = include_str!("schema.sql");

@@ -1,5 +1,5 @@
-//! A provider's customers. The ledger has their accounts, and one SQLite file has what is personal, and the
-//! portal's keys, links and unsent messages.
+//! A provider's customers. The ledger has their accounts, and one SQLite file has what is personal, the time
+//! stamps, and the portal's keys, links and unsent messages.
 //!
 //! An [`Editor`] turns what a person asks for into the messages that the billing contract takes, and into the details that
 //! the [`CustomerFile`] must have before they are sent. The ledger gets only a salted digest of those:
@@ -31,6 +31,7 @@ mod import;
 mod outbox;
 mod preferences;
 mod requests;
+mod stamps;
 
 pub use access::{ApiKey, Link};
 pub use customer::{Customer, owner, short_owner};

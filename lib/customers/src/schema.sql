@@ -23,5 +23,12 @@ CREATE TABLE IF NOT EXISTS outbox (
     created INTEGER NOT NULL, due INTEGER, failures INTEGER NOT NULL DEFAULT 0, error TEXT
 ) STRICT;
 CREATE INDEX IF NOT EXISTS outbox_by_due ON outbox (due) WHERE due IS NOT NULL;
-PRAGMA user_version = 2;
+
+-- A token `is_daily` if it stamps all accounts. A leaf is an account's part, in Borsh, for the days from `since` to `until`.
+CREATE TABLE IF NOT EXISTS tokens (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, is_daily INTEGER NOT NULL, token BLOB NOT NULL) STRICT;
+CREATE TABLE IF NOT EXISTS leaves (
+    handle TEXT NOT NULL, token INTEGER NOT NULL, since INTEGER NOT NULL, until INTEGER NOT NULL, leaf BLOB NOT NULL,
+    PRIMARY KEY (handle, token)
+) STRICT;
+PRAGMA user_version = 3;
 COMMIT;

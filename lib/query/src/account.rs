@@ -10,7 +10,7 @@ use e2l_billing::{
     exact, fixed, round, unpack_proofs,
 };
 use e2l_ledger::proof::Anchor;
-use e2l_reader::{Source, Unproven, Verifier};
+use e2l_reader::{Answers, Source, Unproven, Verifier};
 use e2l_usage::{DAY, Interval};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -218,7 +218,7 @@ impl AccountQuestion {
     }
 
     /// Answers the question from the packed proofs of somebody who has answered it, and verifies each of them. Also returns
-    /// the height up to which they show the ledger.
+    /// the height up to which they show the ledger, and the proofs.
     ///
     /// # Errors
     /// A proof is invalid or missing.
@@ -226,16 +226,16 @@ impl AccountQuestion {
         &self,
         proofs: &str,
         anchor: Arc<Anchor>,
-    ) -> Result<(AccountAnswer, u64), QueryError<Unproven>> {
+    ) -> Result<(AccountAnswer, u64, Answers), QueryError<Unproven>> {
         let answers = unpack_proofs(proofs).ok_or_else(|| Unproven::Missing("readable proofs".to_owned()))?;
         let height = answers.verify(&anchor)?.header.height;
         let reader = Reader {
-            verifier: &Verifier::new(answers, anchor),
+            verifier: &Verifier::new(answers.clone(), anchor),
             cache: None,
             recorded_by: None,
             viewer: "",
         };
-        Ok((self.answer(&reader).await?, height))
+        Ok((self.answer(&reader).await?, height, answers))
     }
 }
 

@@ -4,10 +4,11 @@ use crate::check::{CheckedStatement, Depth};
 use crate::error::{QueryError, QueryResult};
 use crate::reader::Reader;
 use crate::verdict::{ReasonKind, Verdict};
+use crate::vouching::Vouchers;
 use e2l_billing::contract::Message;
 use e2l_billing::{
-    Comparison, Draft, Pricing, Record, Statement, StatementFile, TariffMessage, TariffName, Until,
-    is_saved_by_browser, page_difference, reconcile,
+    Comparison, DailyAmounts, Draft, Pricing, Record, Stamp, Statement, StatementFile, TariffMessage,
+    TariffName, Until, is_saved_by_browser, page_difference, reconcile,
 };
 use e2l_ledger::Certificate;
 use e2l_ledger::proof::{Anchor, FinalHeader, Receipt};
@@ -15,10 +16,17 @@ use e2l_reader::{Answers, RecordingSource, Source, Unproven, Verifier};
 use std::sync::Arc;
 
 /// A statement file whose statement and page follow from its proofs. Its verdict says whether it may be paid.
+/// That verdict trusts the anchor, and counts no time stamp: [`weigh`](Self::weigh) it for a reader.
 #[derive(Debug, Clone)]
 pub struct VerifiedBill {
+    /// The statement.
+    pub statement: Statement,
     /// The verdict on the statement.
     pub verdict: Verdict,
+    /// Who stands behind it besides its issuer.
+    pub vouchers: Vouchers,
+    /// How it follows the earlier bill that it was [compared](Self::follow) with.
+    pub continuity: Option<String>,
     /// The message that issued the statement; `None` for a draft.
     pub issued: Option<TariffMessage>,
     /// The oldest block that any of the proofs refers to. The file shows the ledger up to this block.
@@ -27,6 +35,11 @@ pub struct VerifiedBill {
     pub agreements: Vec<(TariffMessage, Certificate)>,
     /// How the attached bill of another system differs from the statement; `None` if no bill is attached.
     pub comparison: Option<Comparison>,
+    pub(crate) record: Record,
+    pub(crate) anchor: Arc<Anchor>,
+    pub(crate) answers: Answers,
+    /// The file's time stamps, if it has any, with the amounts that they must vouch for.
+    pub(crate) stamps: Option<(Vec<Stamp>, DailyAmounts)>,
 }
 
 /// Why a statement file or a bill fails verification.
@@ -78,8 +91,9 @@ impl<S: Source> Reader<'_, RecordingSource<S>> {
         for agreement in checked.record.agreements(checked.statement.number) {
             receipts.push(self.verifier.receipt(&agreement.transaction).await?.0);
         }
-        let answers = self.verifier.source().answers(self.verifier.anchor());
-        StatementFile::new(checked.statement.clone(), &answers, &receipts).map_err(|bytes| QueryError::Tariff {
+        let anchor = self.verifier.anchor();
+        let answers = self.verifier.source().answers(anchor);
+        StatementFile::new(checked.statement.clone(), &anchor.genesis(), &answers, &receipts).map_err(|bytes| QueryError::Tariff {
             what: format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
             next: "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`".to_owned(),
         })
@@ -128,7 +142,7 @@ pub async fn verify_bill(
     let block = answers
         .verify(&anchor)
         .map_err(|error| wrong(&format!("one of its proofs is false: {error}")))?;
-    let verifier = Verifier::new(answers, anchor);
+    let verifier = Verifier::new(answers.clone(), Arc::clone(&anchor));
     let reader = Reader {
         verifier: &verifier,
         cache: None,
@@ -140,7 +154,7 @@ pub async fn verify_bill(
         name: shown.tariff.clone(),
     };
     let record = reader.fetcher(&name).record().await.map_err(QueryError::from)?;
-    let (mut verdict, comparison) = reader.confirm(&record, file, block.header.height).await?;
+    let (mut verdict, comparison, amounts) = reader.confirm(&record, file, block.header.height).await?;
     let receipts = file
         .agreements()
         .filter(|receipts| receipts.len() == record.agreements(shown.number).count());
@@ -169,17 +183,24 @@ pub async fn verify_bill(
     });
     verdict.add(ReasonKind::OtherCustomer, text);
     Ok(VerifiedBill {
+        statement: shown.clone(),
         verdict,
+        vouchers: Vouchers::default(),
+        continuity: None,
         issued: record.issued(shown.number).map(|(_, message)| message.clone()),
         block,
         agreements,
         comparison,
+        record,
+        anchor,
+        answers,
+        stamps: file.stamps().zip(amounts),
     })
 }
 
 impl Reader<'_, Answers> {
     /// Checks that a file's statement follows from `record` and the proofs, and judges it as of `height`. Also
-    /// compares an attached bill with the statement.
+    /// compares an attached bill with the statement, and divides a stamped one among its days.
     ///
     /// # Errors
     /// A proof is invalid or missing, or the proofs yield a different statement.
@@ -188,7 +209,7 @@ impl Reader<'_, Answers> {
         record: &Record,
         file: &StatementFile,
         height: u64,
-    ) -> Result<(Verdict, Option<Comparison>), InvalidBill> {
+    ) -> Result<(Verdict, Option<Comparison>, Option<DailyAmounts>), InvalidBill> {
         let (shown, fetcher) = (&file.statement, self.fetcher(&record.name));
         let evidence = match record.issued(shown.number) {
             Some(_) => fetcher.issued(record, shown.number).await,
@@ -217,11 +238,13 @@ impl Reader<'_, Answers> {
                 verdict = self.verdict(record, &pricing, shown, fewer).await;
             }
         }
+        let is_stamped = record.is_account() && file.stamps().is_some_and(|stamps| !stamps.is_empty());
         Ok((
             verdict?,
             file.bill
                 .as_ref()
                 .map(|bill| reconcile(shown, &pricing.runs(), bill)),
+            is_stamped.then(|| pricing.daily_amounts()),
         ))
     }
 }

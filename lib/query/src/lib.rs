@@ -32,6 +32,7 @@ mod accept;
 mod account;
 mod bill;
 mod check;
+mod continuity;
 mod cost;
 mod customers;
 mod error;
@@ -48,6 +49,7 @@ mod tariffs;
 mod tasks;
 mod usage;
 mod verdict;
+mod vouching;
 
 pub use accept::Acceptance;
 pub use account::{
@@ -74,3 +76,4 @@ pub use usage::{
     Began, ContainerRuns, Gap, Gaps, RunEnd, RunSummary, Running, RunningContainer, Runs, Usage, UsageLine,
 };
 pub use verdict::{Outcome, Reason, ReasonKind, Verdict};
+pub use vouching::{Trust, Vouchers, parse_fingerprint};

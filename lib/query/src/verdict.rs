@@ -25,6 +25,8 @@ pub enum Outcome {
 pub enum ReasonKind {
     /// Its issuer has signed other amounts than the ledger gave, or has not waited for the collectors.
     False,
+    /// Its ledger differs from that of an earlier bill.
+    Rewritten,
     /// Its issuer has cancelled it.
     Cancelled,
     /// Later blocks give a lower total, and no statement corrects it yet.
@@ -35,6 +37,10 @@ pub enum ReasonKind {
     Draft,
     /// Its issuer could have made up the ledger alone.
     IssuerOnly,
+    /// It bills more for some days than time stamps vouch for.
+    Unstamped,
+    /// Its network is new to the reader, and anybody can found one in the issuer's name.
+    UnknownNetwork,
     /// Its issuer is also its customer.
     SelfBilled,
     /// Whoever checks the file is neither its issuer nor its customer.
@@ -55,13 +61,17 @@ pub enum ReasonKind {
     Corrected,
     /// Its customer disputes it.
     Disputed,
+    /// Its time stamps have higher amounts than it bills. This is only a remark.
+    Lowered,
 }
 
 impl ReasonKind {
     /// Returns the outcome that this reason leads to.
     pub fn outcome(self) -> Outcome {
         match self {
-            Self::False | Self::Cancelled | Self::TooHigh | Self::Contradicted => Outcome::Invalid,
+            Self::False | Self::Rewritten | Self::Cancelled | Self::TooHigh | Self::Contradicted => {
+                Outcome::Invalid
+            }
             _ => Outcome::Undecided,
         }
     }
@@ -72,6 +82,7 @@ impl ReasonKind {
             Self::TooHigh | Self::Corrected => Some("too-high"),
             Self::Contradicted => Some("contradicted"),
             Self::IssuerOnly => Some("issuer-only"),
+            Self::Unstamped => Some("unstamped"),
             Self::OldRules => Some("old-rules"),
             Self::AddedCharges => Some("added-charges"),
             Self::Unwitnessed => Some("unwitnessed"),
@@ -80,7 +91,10 @@ impl ReasonKind {
             Self::BilledTwice => Some("billed-twice"),
             Self::False
             | Self::Cancelled
+            | Self::Rewritten
             | Self::Draft
+            | Self::UnknownNetwork
+            | Self::Lowered
             | Self::SelfBilled
             | Self::OtherCustomer
             | Self::Disputed => None,
@@ -107,8 +121,15 @@ impl ReasonKind {
                 "look at the history of these containers, and dispute what is wrong"
             }
             Self::Draft => "ask for the issued statement",
+            Self::Rewritten => "keep both bills, and ask their issuer why",
             Self::IssuerOnly => {
-                "compare it with your own records, or ask for a network that its issuer has not founded or run alone"
+                "compare it with your own records, or ask its issuer for time stamps or for independent peers"
+            }
+            Self::Unstamped | Self::Lowered => {
+                "compare those days with your own records, or ask its issuer why"
+            }
+            Self::UnknownNetwork => {
+                "give the fingerprint that you got when you signed up, or your previous bill"
             }
             Self::SelfBilled | Self::OtherCustomer => "pay only under a tariff that you have agreed to",
             Self::OldRules => "ask its issuer to upgrade, to cancel it and to issue it again",

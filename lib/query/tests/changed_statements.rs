@@ -171,7 +171,7 @@ fn no_statement_that_says_anything_false_is_accepted() {
         }
         tried += 1;
         forged.statement = shown.clone();
-        if block_on(reader.confirm(&record, &forged, height)).is_ok_and(|(verdict, _)| !verdict.is_false()) {
+        if block_on(reader.confirm(&record, &forged, height)).is_ok_and(|(verdict, ..)| !verdict.is_false()) {
             accepted += 1;
             assert!(is_true(&shown, &file.statement), "accepted: {shown:?}");
         }

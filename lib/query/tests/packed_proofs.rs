@@ -9,7 +9,13 @@ use std::collections::BTreeMap;
 
 /// Returns the length of a new file with these proofs, which it must give back.
 fn packed_length(old: &StatementFile, answers: &Answers) -> usize {
-    let new = StatementFile::new(old.statement.clone(), answers, &old.agreements().unwrap()).unwrap();
+    let new = StatementFile::new(
+        old.statement.clone(),
+        &kept::anchor("bill").genesis(),
+        answers,
+        &old.agreements().unwrap(),
+    )
+    .unwrap();
     let text = serde_json::to_string(&new).unwrap();
     let read = kept::parse(&text);
     assert!(read.answers().as_ref() == Some(answers) && read.agreements() == old.agreements());
@@ -21,7 +27,13 @@ fn a_new_file_is_much_smaller_and_verifies() {
     let old = kept::parse(&kept::read("bill/bill.html"));
     let answers = old.answers().unwrap();
     assert!(packed_length(&old, &answers) * 10 < serde_json::to_string(&old).unwrap().len() * 7);
-    let new = StatementFile::new(old.statement.clone(), &answers, &old.agreements().unwrap()).unwrap();
+    let new = StatementFile::new(
+        old.statement.clone(),
+        &kept::anchor("bill").genesis(),
+        &answers,
+        &old.agreements().unwrap(),
+    )
+    .unwrap();
     kept::verify(&serde_json::to_string(&new).unwrap(), "bill").unwrap();
 }
 

@@ -37,6 +37,6 @@ pub use read_limit::{ENTRY_BYTES, MemoryUse, decoded_size};
 pub use unproven::Unproven;
 pub use verify::{
     Answers, BlockBound, Chained, Checkpoint, Heights, Holes, LogPages, LogRead, Page, RecordingSource,
-    SHORT_LOGS_AT_ONCE, SenderPlace, SentBlock, SentCode, SentHead, SharedPages, Source, Summary,
-    Surroundings, VerifiedCache, Verifier, actors_of, learn_changes, learn_changes_from,
+    SHORT_LOGS_AT_ONCE, SeenLog, SeenLogs, SenderPlace, SentBlock, SentCode, SentHead, SharedPages, Source,
+    Summary, Surroundings, VerifiedCache, Verifier, actors_of, learn_changes, learn_changes_from,
 };

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -26,4 +27,18 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
         time->tv_sec += *ahead;
     }
     return result;
+}
+
+int gettimeofday(struct timeval *restrict time, void *restrict zone) {
+    int result = syscall(SYS_gettimeofday, time, zone);
+    if (result == 0 && ahead) {
+        time->tv_sec += *ahead;
+    }
+    return result;
+}
+
+time_t time(time_t *copy) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return copy ? *copy = now.tv_sec : now.tv_sec;
 }

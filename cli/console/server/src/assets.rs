@@ -12,16 +12,17 @@ use flate2::read::GzEncoder;
 use std::io::Read;
 use std::sync::LazyLock;
 
-pub const VERIFIER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"));
+const VERIFIER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/console_verifier.wasm"));
 const KEPT: &str = "private, max-age=2592000, immutable";
 
-static GZIPPED_VERIFIER: LazyLock<Option<Vec<u8>>> = LazyLock::new(|| {
+static GZIPPED_VERIFIER: LazyLock<Option<Vec<u8>>> =
+    LazyLock::new(|| gzipped(VERIFIER, Compression::default()));
+
+pub fn gzipped(bytes: &[u8], level: Compression) -> Option<Vec<u8>> {
     let mut packed = Vec::new();
-    GzEncoder::new(VERIFIER, Compression::default())
-        .read_to_end(&mut packed)
-        .ok()?;
+    GzEncoder::new(bytes, level).read_to_end(&mut packed).ok()?;
     Some(packed)
-});
+}
 
 /// The paths and contents of a page's files. `verifier.wasm` is served beside them.
 #[derive(Debug, Clone, Copy)]

@@ -1,6 +1,6 @@
 //! The page's static files, which are embedded in the program.
 
-use crate::assets::{Assets, VERIFIER};
+use crate::assets::{Assets, gzipped};
 use crate::response::failed;
 use crate::state::Console;
 use axum::Router;
@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use flate2::Compression;
 use std::sync::LazyLock;
 
 macro_rules! files {
@@ -38,7 +39,10 @@ const VIEWS: [&str; 7] = [
 
 /// Returns `verify.html`, a single page with the verifier embedded, which checks bills offline.
 pub fn verify_page() -> String {
-    include_str!("../../verify.html").replace("VERIFIER_BASE64", &STANDARD.encode(VERIFIER))
+    let module = include_bytes!(concat!(env!("OUT_DIR"), "/bill_verifier.wasm"));
+    // Compressing in memory cannot fail.
+    let verifier = STANDARD.encode(gzipped(module, Compression::best()).unwrap_or_default());
+    include_str!("../../verify.html").replace("VERIFIER_BASE64", &verifier)
 }
 
 /// Whether a path belongs to [`routes`]. Those routes need no access key, because they serve nothing from the

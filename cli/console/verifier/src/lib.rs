@@ -9,11 +9,10 @@
 //!      ── answer, fail ─────►
 //! ```
 //!
-//! The page calls `go-on` repeatedly, until the call returns the verified answer as JSON. [`bill`] serves
-//! `verify.html`, and [`account`] the portal. Neither needs requests.
+//! The page calls `go-on` repeatedly, until the call returns the verified answer as JSON. [`account`] serves
+//! the portal, and needs no requests.
 
 mod account;
-mod bill;
 mod cache;
 mod page_source;
 mod reading;
@@ -50,12 +49,8 @@ impl Guest for Verifier {
         READINGS.with_borrow_mut(|readings| readings.answer(reading, id, Err(why)));
     }
 
-    fn check_bill(bill: String, genesis: String) -> String {
-        bill::check(&bill, &genesis).to_string()
-    }
-
-    fn check_account(question: String, proofs: String, genesis: String) -> String {
-        account::check(&question, &proofs, &genesis).to_string()
+    fn check_account(question: String, proofs: String, genesis: String, seen: String) -> String {
+        account::check(&question, &proofs, &genesis, &seen).to_string()
     }
 }
 

@@ -175,6 +175,7 @@ pub fn write_profile(
         peers: vec![actor.to_owned()],
         checkpoint: None,
         customers: None,
+        stamp_authorities: Vec::new(),
         output: None,
         timeout: None,
         joined: joined.map(|peer| JoinedPeer {

@@ -26,6 +26,10 @@ pub struct Profile {
     /// The file with the customers' personal details, unless `E2L_CUSTOMERS` names one. The default is beside the profile.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub customers: Option<PathBuf>,
+    /// The addresses of time-stamping authorities, in the order in which they are tried, unless `E2L_STAMP_AUTHORITIES`
+    /// names some.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stamp_authorities: Vec<String>,
     /// The output format, unless `-o` or `E2L_OUTPUT` sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<Format>,
@@ -77,7 +81,7 @@ impl Profile {
                     path.display(),
                     error.to_string().trim_end()
                 ),
-                "correct the file; its fields are genesis, certificate, key, peers, checkpoint, customers, output, timeout, joined",
+                "correct the file; its fields are genesis, certificate, key, peers, checkpoint, customers, stamp_authorities, output, timeout, joined",
             )
         })?;
         let base = path.parent().unwrap_or(Path::new("."));

@@ -1,6 +1,7 @@
 //! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check
 //! itself.
 
+use crate::commands::statement::stamp;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use crate::settings::Settings;
@@ -56,6 +57,7 @@ pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> Cl
             checkup
                 .check_member(session.genesis_file(), session.identity(), contacts)
                 .await;
+            stamp::try_authorities(&session, &mut checkup).await;
         }
     }
     for directory in &directories {

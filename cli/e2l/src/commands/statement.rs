@@ -13,12 +13,15 @@ mod readiness;
 mod reconcile;
 mod reply;
 mod show;
+pub mod stamp;
+mod trust;
 mod verdict;
 mod verify;
 
 pub use file::{bill_file, proven_answer};
 pub use reconcile::{ReconcileArgs, run as reconcile};
 pub use reply::reply;
+pub use trust::BillArgs;
 pub use verify::{print_refusal, too_new, verify_statement};
 
 use crate::commands::billing::{ScopeArgs, live_reader};
@@ -40,6 +43,11 @@ pub enum StatementCommand {
     Draft(DraftArgs),
     /// Compute the next statement and put its digest on the ledger; with --all, every one
     Issue(DraftArgs),
+    /// Have a time-stamping authority vouch for your accounts' last seven days
+    ///
+    /// Run it once a day, unless the portal does. It asks the profile's `stamp_authorities` or those of
+    /// E2L_STAMP_AUTHORITIES in turn, and keeps the stamp in the customers' file.
+    Stamp,
     /// Recompute a statement from the ledger, and show it with its disputes and its verdict
     ///
     /// The exit code is the verdict's, as for `e2l verify`. With --out or --line it is 0, unless the statement
@@ -135,7 +143,7 @@ impl StatementCommand {
     /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
-            Self::Draft(_) | Self::Show(_) | Self::List(_) => Role::Client,
+            Self::Draft(_) | Self::Show(_) | Self::List(_) | Self::Stamp => Role::Client,
             _ => Role::Finance,
         }
     }
@@ -149,6 +157,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     let (name, said) = match command.clone() {
         StatementCommand::Draft(args) => return draft(session, &args, Purpose::Draft).await,
         StatementCommand::Issue(args) => return draft(session, &args, Purpose::Issue).await,
+        StatementCommand::Stamp => return stamp::run(session).await,
         StatementCommand::Show(args) => return show_one(session, &args).await,
         StatementCommand::List(scope) => return list(session, scope).await,
         StatementCommand::Accept { statement: name } => {

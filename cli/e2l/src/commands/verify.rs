@@ -1,7 +1,7 @@
 //! `e2l verify`: checks a bill, a proof file or an export offline.
 
 use crate::commands::export;
-use crate::commands::statement::{print_refusal, too_new, verify_statement};
+use crate::commands::statement::{BillArgs, print_refusal, too_new, verify_statement};
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::reading::event_view::{event_table, life_table};
@@ -28,13 +28,16 @@ const OTHER_FILE: &str = "name the .html or .json file as `--out` has written it
 pub struct VerifyArgs {
     /// A bill, statement, receipt, history, piece of evidence, checkpoint, or an export's manifest
     pub file: PathBuf,
-    /// Your own copy of the network's genesis, the only input that is trusted [default: that of your network
-    /// or profile]
+    /// Your own copy of the network's genesis [default: that of your network or profile, or else the one that a bill
+    /// carries]
     #[arg(long, value_name = "FILE")]
     pub genesis: Option<PathBuf>,
     /// Exit with 3 if an export has no proofs of its rows
     #[arg(long)]
     pub require_proofs: bool,
+    /// What you know besides a bill.
+    #[command(flatten)]
+    pub bill: BillArgs,
 }
 
 /// Runs the command.
@@ -59,15 +62,10 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
         IdentitySource::Network(_) => None,
     });
     let anchor = match (&args.genesis, settings.as_ref().map(|settings| &settings.place)) {
-        (Some(genesis), _) => trusted(genesis)?,
-        (None, Some(IdentitySource::Profile(profile))) => trusted(&profile.genesis)?,
-        (None, Some(IdentitySource::Network(network))) => Anchor::checked(&network.genesis().genesis),
-        (None, None) => {
-            return Err(CliError::usage(
-                "no genesis is named",
-                "name your own copy with --genesis FILE, or your profile with --profile FILE",
-            ));
-        }
+        (Some(genesis), _) => Some(trusted(genesis)?),
+        (None, Some(IdentitySource::Profile(profile))) => Some(trusted(&profile.genesis)?),
+        (None, Some(IdentitySource::Network(network))) => Some(Anchor::checked(&network.genesis().genesis)),
+        (None, None) => None,
     };
     if let Some((file, text)) = statement_at(&args.file).inspect_err(|error| print_refusal(error, format))? {
         let checkpoint = global.checkpoint(around, profile);
@@ -76,10 +74,17 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
             .transpose()?;
         return verify_statement(
             (&file, &text),
-            anchor,
+            (anchor, &args.bill),
             (checkpoint.as_deref(), session.as_ref()),
             (format, &global.allow),
         );
+    }
+    let anchor = anchor.ok_or_else(no_genesis)?;
+    if args.bill != BillArgs::default() {
+        return Err(CliError::usage(
+            format!("{} is no bill", args.file.display()),
+            "leave out the options for bills",
+        ));
     }
     if global.checkpoint.is_some() {
         return Err(CliError::usage(
@@ -113,6 +118,14 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
     Ok(())
 }
 
+/// Returns the error for a file that cannot be checked without the reader's genesis.
+pub fn no_genesis() -> CliError {
+    CliError::usage(
+        "no genesis is named, and the file carries none",
+        "name your own copy with --genesis FILE, or your profile with --profile FILE",
+    )
+}
+
 /// Parses the file as an export's manifest. Returns `None` if it is another kind of file.
 fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     #[derive(serde::Deserialize)]
@@ -128,7 +141,7 @@ fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
 }
 
 /// Parses the file as a statement, and also returns its text. Returns `None` if it is another kind of file.
-fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, String)>> {
+pub fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, String)>> {
     let text = read_text(path)?;
     let file = StatementFile::parse(&text).map_err(|error| match error {
         UnreadableFile::Version(_) => too_new(error),
@@ -354,6 +367,7 @@ mod tests {
             file,
             genesis: Some(place("genesis.json")),
             require_proofs: false,
+            bill: BillArgs::default(),
         }
     }
 
@@ -432,9 +446,8 @@ mod tests {
         let path = directory.path().join("genesis.json");
         std::fs::write(&path, genesis.to_string()).unwrap();
         let args = VerifyArgs {
-            file: place("nothing-by-a-member.json"),
             genesis: Some(path),
-            require_proofs: false,
+            ..args(place("nothing-by-a-member.json"))
         };
         let error = check(&args).map(drop).unwrap_err();
         assert!(error.to_string().contains("cannot be trusted"), "{error}");

@@ -1,6 +1,6 @@
 //! The on-disk cache of contracts' logs that have already been verified.
 
-use crate::files::cache_dir::cache_dir;
+use crate::files::user_dir::cache_dir;
 use e2l_ledger::Digest;
 use e2l_reader::VerifiedCache;
 use std::io::Write;

@@ -22,6 +22,8 @@ pub enum Override {
     Unwitnessed,
     /// The same, although it counts events which you have asked to exclude; or issue such a statement
     Unexcluded,
+    /// The same, although no time stamp vouches for some of its amount; or issue it without a time stamp
+    Unstamped,
     /// Issue a statement without the time of runs that a collector has not confirmed up to its end
     Outage,
     /// Issue an account's statement although its bill shows other customers' containers

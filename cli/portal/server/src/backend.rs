@@ -205,6 +205,12 @@ pub trait Backend: Send + Sync + 'static {
     /// the `cancelled` accounts are held back.
     fn month_end(&self, month: &str, directory: Option<&Path>, cancelled: &[String]) -> Result<MonthEnd>;
 
+    /// Returns whether the settings name a time-stamping authority.
+    fn has_authority(&self) -> bool;
+
+    /// Has all accounts' last days stamped.
+    fn stamp(&self) -> Result<()>;
+
     /// Writes a backup of the ledger and the customers' file into a new directory. Returns its height.
     fn back_up(&self, directory: &Path) -> Result<u64>;
 }

@@ -26,11 +26,13 @@
 
 mod account;
 mod api;
+mod authority;
 mod backend;
 mod background;
 mod bills;
 mod costs;
 mod guard;
+mod http_client;
 mod page;
 mod preferences;
 mod problem;
@@ -40,6 +42,7 @@ mod settings;
 mod state;
 mod texts;
 
+pub use authority::Authority;
 pub use backend::{
     Attention, Backend, BillFile, Change, Changed, MonthEnd, MonthEndBill, Origin, Proofs, ProvenAnswer,
     Reply,

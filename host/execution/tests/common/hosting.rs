@@ -171,6 +171,15 @@ impl Hosting {
     pub fn with_plans(plans: impl IntoIterator<Item = Tariff>) -> Self {
         let mut members = Members::new(Limits::default());
         members.genesis.config.labels = std::collections::BTreeSet::from([OWNER.to_owned()]).into();
+        Self::publishing(members, plans)
+    }
+
+    /// Whoever has all keys begins the same network's ledger again, with these plans.
+    pub fn rebuilt(self, plans: impl IntoIterator<Item = Tariff>) -> Self {
+        Self::publishing(self.members, plans)
+    }
+
+    fn publishing(members: Members, plans: impl IntoIterator<Item = Tariff>) -> Self {
         let mut hosting = Self::new(members, &contracts()[0].2);
         plans.into_iter().for_each(|plan| hosting.publish(plan).unwrap());
         hosting.report(Host::First, "engine", &ENGINE);
@@ -263,7 +272,7 @@ impl Hosting {
     }
 
     /// The administrator of the provider (0), the developer (1) or the user (2) sends a request.
-    fn request(&mut self, actor: usize, call: Call) -> Result<(), String> {
+    pub fn request(&mut self, actor: usize, call: Call) -> Result<(), String> {
         self.said += 1;
         let [developer, user] = &self.members.others;
         let admin = [&self.members.admin, developer, user][actor];

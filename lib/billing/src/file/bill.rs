@@ -90,8 +90,8 @@ pub fn page(file: &StatementFile, record: &Record, revised_total: Option<&str>) 
 {sums}</table>
 {services}{notes}<footer>
 <h2>Check this bill yourself</h2>
-<p>This file carries the events and the agreed tariff that its usage and fees are computed from, with proofs that the ledger has them. Open <code>verify.html</code> from a release of event2ledger, and drop on it this file and your own copy of the genesis, with which the parties founded their ledger. Take neither the page nor the genesis from the sender of this bill. <code>e2l verify</code> makes the same check.
-<p class="digest">Genesis {network}<br>Statement {digest}
+<p>This file carries the events and the agreed tariff that its usage and fees are computed from, with proofs that the ledger has them. Open <code>verify.html</code> from a release of event2ledger, and drop this file on it. Do not take that page from the sender of this bill. The first time, it asks for the network's fingerprint: give the one that you got when you signed up. <code>e2l verify</code> makes the same check.
+<p class="digest">Statement {digest}
 </footer>
 "#,
         name = escaped(&statement.name()),
@@ -127,7 +127,6 @@ pub fn page(file: &StatementFile, record: &Record, revised_total: Option<&str>) 
             ),
         },
         notes = String::from_iter(notes),
-        network = statement.network,
         digest = statement.digest(),
     )
 }

@@ -8,17 +8,19 @@ mod bill;
 mod html;
 mod personal;
 mod proofs;
+mod stamps;
 mod v1;
 
 pub use html::{difference, is_saved_by_browser};
 pub use personal::{Details, Salted};
 pub use proofs::{pack as pack_proofs, unpack as unpack_proofs};
+pub use stamps::{Leaf, Stamp};
 
 use crate::reconcile::Bill;
 use crate::statement::{RULES, Statement};
 use crate::tariff::record::Record;
-use e2l_ledger::Canonical;
 use e2l_ledger::proof::Receipt;
+use e2l_ledger::{Canonical, Genesis};
 use e2l_reader::{Answers, strict_json};
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +50,12 @@ pub struct StatementFile {
     /// Another system's bill that was compared with the statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bill: Option<Bill>,
+    /// The network's genesis, as text. Version 1 lacks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    genesis: Option<String>,
+    /// The time stamps of an account's days, packed into text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stamps: Option<String>,
     /// The receipt of each of the customer's agreements, as text. A receipt contains the customer's
     /// signature.
     agreements: Vec<String>,
@@ -72,13 +80,20 @@ impl StatementFile {
     ///
     /// # Errors
     /// The proofs are too large for a file. The error is their uncompressed size in bytes.
-    pub fn new(statement: Statement, answers: &Answers, agreements: &[Receipt]) -> Result<Self, usize> {
+    pub fn new(
+        statement: Statement,
+        genesis: &Genesis,
+        answers: &Answers,
+        agreements: &[Receipt],
+    ) -> Result<Self, usize> {
         Ok(Self {
             kind: StatementKind::Statement,
             version: VERSION,
             statement,
             buyer: None,
             bill: None,
+            genesis: Some(proofs::text_of(&genesis.encode())),
+            stamps: None,
             agreements: agreements
                 .iter()
                 .map(|receipt| proofs::text_of(&receipt.encode()))
@@ -118,12 +133,33 @@ impl StatementFile {
         let file: Self =
             strict_json::read(json).map_err(|error| UnreadableFile::Malformed(error.to_string()))?;
         // The page of version 1 would hide what only later rules say.
-        match (file.version, file.statement.rules) {
-            (1, 2..=RULES) => Err(UnreadableFile::Malformed(
-                "its statement is newer than its version".to_owned(),
-            )),
-            _ => Ok(Some(file)),
-        }
+        let why = match (file.version, file.statement.rules) {
+            (1, 2..=RULES) => "its statement is newer than its version",
+            (1, _) if file.genesis.is_some() || file.stamps.is_some() => {
+                "it has fields that are newer than its version"
+            }
+            (2.., _) if file.genesis().is_none() => "it lacks the genesis of its statement",
+            _ if file.stamps().is_none() => "its time stamps cannot be read",
+            _ => return Ok(Some(file)),
+        };
+        Err(UnreadableFile::Malformed(why.to_owned()))
+    }
+
+    /// Returns the genesis of the statement's network, if the file has it. Anybody can found a network, so only a reader
+    /// who knows its hash may trust it.
+    pub fn genesis(&self) -> Option<Genesis> {
+        let genesis = Genesis::decode(&proofs::bytes_of(self.genesis.as_ref()?)?).ok()?;
+        (genesis.digest() == self.statement.network && genesis.config.check().is_ok()).then_some(genesis)
+    }
+
+    /// Returns the unverified time stamps; `None` if they are malformed.
+    pub fn stamps(&self) -> Option<Vec<Stamp>> {
+        self.stamps.as_deref().map_or(Some(Vec::new()), stamps::unpack)
+    }
+
+    /// Replaces the time stamps.
+    pub fn set_stamps(&mut self, stamps: &[Stamp]) {
+        self.stamps = (!stamps.is_empty()).then(|| stamps::pack(stamps));
     }
 
     /// Returns whether a text is HTML, and so can only be a bill.

@@ -7,6 +7,7 @@ use super::book::{UsageBook, VersionScope, priced, scopes};
 use super::evidence::Recordings;
 use super::late;
 use super::lines::amounts::amounts;
+use super::lines::days::by_day;
 use super::lines::run_parts::{RunPart, parts, parts_of};
 use super::witnesses::BilledTime;
 use crate::money::{Exact, fixed, whole};
@@ -77,6 +78,8 @@ pub struct Corrections {
     pub added: BilledTime,
     /// The periods in which the corrections bill more of some containers, ascending.
     pub raised: Vec<RaisedPeriod>,
+    /// The days of the periods with a positive correction, each with the change of its amount.
+    pub days: Vec<(Interval, Exact)>,
 }
 
 impl Corrections {
@@ -87,7 +90,7 @@ impl Corrections {
         let [_, newer] = &period.recordings;
         let scopes = scopes(&newer.versions, period.time);
         let books = period.recordings.each_ref().map(Recordings::book);
-        let mut raised = BTreeSet::new();
+        let (mut raised, mut costs_more) = (BTreeSet::new(), false);
         let [old, new] = books.each_ref().map(|book| amounts(&scopes, book));
         // An earlier statement's rules may overcharge. The correction adds no more than its own rules would.
         let most = (newer.rules != rules).then(|| {
@@ -111,6 +114,7 @@ impl Corrections {
             if amount == whole(0) {
                 continue;
             }
+            costs_more |= amount > whole(0);
             let decimals = scope.terms.tariff.decimals();
             let correction = Correction {
                 statement: period.number,
@@ -143,6 +147,12 @@ impl Corrections {
                     .map(|invoice| invoice.buyer.clone()),
             });
             self.uncertain += now.uncertain() - before.uncertain();
+        }
+        if costs_more {
+            let [old, new] = books.each_ref().map(|book| by_day(&scopes, book, i64::MIN));
+            let days = old.into_iter().zip(new);
+            self.days
+                .extend(days.map(|((day, before), (_, now))| (day, now - before)));
         }
         if let Some(all) = &period.with_late_blocks {
             let runs = [&books[1], &all.book()].map(|book| parts(&scopes, book));

@@ -2,6 +2,7 @@
 //! them.
 
 pub mod amounts;
+pub mod days;
 pub mod host_excess;
 pub mod limits;
 mod reasons;

@@ -11,6 +11,7 @@ pub mod book;
 pub mod corrections;
 pub mod cost;
 pub mod coverage;
+pub mod daily;
 pub mod evidence;
 pub mod findings;
 pub mod journal;

@@ -8,7 +8,7 @@ use crate::money::{Exact, decimals_of, exact, fixed, number, parse, shortened, w
 use crate::tariff::units::unit_name;
 use billing_terms::{Calendar, TariffAction};
 use e2l_reader::nano_of;
-use e2l_usage::{DAY, Uncertainty};
+use e2l_usage::{DAY, Interval, Uncertainty, merged};
 use serde::Serialize;
 use std::fmt;
 
@@ -134,6 +134,17 @@ impl Statement {
             ),
             None => format!("{since} to {until} {zone}"),
         }
+    }
+
+    /// Formats ascending days, or parts of days, in the tariff's time zone. Consecutive ones form a range.
+    pub fn days_in_words(&self, days: &[Interval]) -> String {
+        let day = |nano| format!("{:.10}", self.calendar().show(nano));
+        let ranges = merged(days.to_vec()).into_iter();
+        let ranges = ranges.map(|time| match [time.from, time.to - 1].map(day) {
+            [first, last] if first == last => first,
+            [first, last] => format!("{first} to {last}"),
+        });
+        Vec::from_iter(ranges).join(", ")
     }
 
     fn zone(&self) -> &str {

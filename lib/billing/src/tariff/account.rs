@@ -225,6 +225,11 @@ impl Record {
         self.foreign_times.push((height, times));
     }
 
+    /// Returns whether an owner's log may have another customer's entries, so that a file may leave entries out.
+    pub fn shares_an_owner(&self) -> bool {
+        self.foreign_times.iter().any(|(_, times)| !times.is_empty())
+    }
+
     /// Returns the owners that are ever another customer's, each with the times in which it is as of `height`.
     pub(crate) fn foreign_times_at(&self, height: u64) -> ForeignTimes {
         let owners = self.foreign_times.iter().flat_map(|(_, times)| times.keys());

@@ -4,7 +4,7 @@ use super::config_version::ConfigVersion;
 use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
 use crate::block::{Genesis, GenesisError, GenesisFile, Header};
-use crate::config::InForce;
+use crate::config::{InForce, NetworkConfig};
 use crate::encoding::Digest;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -45,6 +45,14 @@ impl Anchor {
     /// Time of the genesis, nanoseconds since the Unix epoch.
     pub fn created_nano(&self) -> i64 {
         self.genesis.time_nano
+    }
+
+    /// Returns the genesis that it trusts.
+    pub fn genesis(&self) -> Genesis {
+        Genesis {
+            created_nano: self.created_nano(),
+            config: NetworkConfig::clone(&self.config_at(0)),
+        }
     }
 
     /// The header of block 0.

@@ -4,7 +4,7 @@ use super::anchor::Anchor;
 use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
 use crate::encoding::{Canonical, Digest, Domain};
-use crate::state::{LogEntry, LogHead, MapProof, Provenance, StateKey, narrow_range, verify_range};
+use crate::state::{KnownRoots, LogEntry, LogHead, MapProof, Provenance, StateKey, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::ops::Range;
 
@@ -116,7 +116,6 @@ impl LogPageProof {
     /// Returns the proof of only some of the entries; `None` if the page lacks one, or is malformed.
     pub fn narrowed(&self, positions: Range<u64>) -> Option<Self> {
         let place = |position: u64| usize::try_from(position.checked_sub(self.from)?).ok();
-        let whole = (self.from, &self.digests()[..], &self.beside[..]);
         Some(Self {
             chaincode: self.chaincode.clone(),
             log: self.log.clone(),
@@ -127,9 +126,18 @@ impl LogPageProof {
                 .entries
                 .get(place(positions.start)?..place(positions.end)?)?
                 .to_vec(),
-            beside: narrow_range(self.head.length, whole, positions)?,
+            beside: self.known_roots()?.beside(self.head.length, positions)?,
             finality: self.finality.clone(),
         })
+    }
+
+    /// Returns the head that the log had at an earlier length; `None` if this page does not show it.
+    pub fn head_at(&self, length: u64) -> Option<LogHead> {
+        self.known_roots()?.head(length)
+    }
+
+    fn known_roots(&self) -> Option<KnownRoots> {
+        KnownRoots::of(&self.head, self.from, &self.digests(), &self.beside)
     }
 
     /// Digests of the entries.

@@ -89,39 +89,49 @@ fn collect<E>(
     Ok(())
 }
 
-/// Returns the sibling hashes that prove `part` of the entries from position `from` on, given those that prove them all.
-/// `None` if `beside` lacks one.
-pub fn narrow_range(
-    length: u64,
-    (from, entries, beside): (u64, &[Digest], &[Digest]),
-    part: Range<u64>,
-) -> Option<Vec<Digest>> {
-    type Roots = BTreeMap<(u64, u64), Digest>;
-    fn root(known: &Roots, subtree: Subtree) -> Option<Digest> {
-        known.get(&(subtree.start, subtree.size)).copied().or_else(|| {
+/// The subtrees' roots that a range proof has, by first position and size.
+pub struct KnownRoots(BTreeMap<(u64, u64), Digest>);
+
+impl KnownRoots {
+    /// Collects those of the proof of the `entries` from position `from` on; `None` if `beside` lacks one.
+    pub fn of(head: &LogHead, from: u64, entries: &[Digest], beside: &[Digest]) -> Option<Self> {
+        let places = peaks(head.length).map(|peak| (peak.start, peak.size));
+        let mut known = BTreeMap::from_iter(places.zip(head.peaks.iter().copied()));
+        known.extend((from..).zip(entries).map(|(start, entry)| ((start, 1), *entry)));
+        let mut beside = beside.iter();
+        let note = |of: Range<u64>| {
+            let sibling = *beside.next().ok_or(())?;
+            known.insert((of.start, of.end - of.start), sibling);
+            Ok::<_, ()>(sibling)
+        };
+        prove_range_with(head.length, from..from + entries.len() as u64, note).ok()?;
+        Some(Self(known))
+    }
+
+    fn root(&self, subtree: Subtree) -> Option<Digest> {
+        self.0.get(&(subtree.start, subtree.size)).copied().or_else(|| {
             let (left, right) = (subtree.size > 1).then(|| subtree.halves())?;
-            Some(Domain::MerkleNode.hash_pair(&root(known, left)?, &root(known, right)?))
+            Some(Domain::MerkleNode.hash_pair(&self.root(left)?, &self.root(right)?))
         })
     }
-    let mut known = Roots::from_iter((from..).zip(entries).map(|(start, entry)| ((start, 1), *entry)));
-    let mut beside = beside.iter();
-    let note = |of: Range<u64>| {
-        let sibling = *beside.next().ok_or(())?;
-        known.insert((of.start, of.end - of.start), sibling);
-        Ok::<_, ()>(sibling)
-    };
-    prove_range_with(length, from..from + entries.len() as u64, note).ok()?;
-    let find = |Range { start, end }: Range<u64>| {
-        root(
-            &known,
-            Subtree {
+
+    /// Returns the sibling hashes that prove a `part` of the entries, in a log of this length.
+    pub fn beside(&self, length: u64, part: Range<u64>) -> Option<Vec<Digest>> {
+        let find = |Range { start, end }| {
+            self.root(Subtree {
                 start,
                 size: end - start,
-            },
-        )
-        .ok_or(())
-    };
-    prove_range_with(length, part, find).ok()
+            })
+            .ok_or(())
+        };
+        prove_range_with(length, part, find).ok()
+    }
+
+    /// Returns the head that the log had at an earlier length. It is known for each end of an entry.
+    pub fn head(&self, length: u64) -> Option<LogHead> {
+        let peaks = peaks(length).map(|peak| self.root(peak)).collect::<Option<_>>()?;
+        Some(LogHead { length, peaks })
+    }
 }
 
 /// Computes the root of a perfect subtree from its entries, or from the roots of equally sized subtrees.

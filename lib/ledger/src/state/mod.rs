@@ -13,7 +13,7 @@ mod map_proof;
 
 pub use keys::{KeyPrefix, StateKey};
 pub use log::{LogEntry, LogHead, Provenance};
-pub(crate) use log_range::narrow_range;
+pub(crate) use log_range::KnownRoots;
 pub use log_range::{perfect_root, prove_range, prove_range_with, verify_range};
 pub use map::{HashedPage, MapChange, MapUpdate, MerkleMap, PagePath, StateMap};
 pub use map_page::MapPage;

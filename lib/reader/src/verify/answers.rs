@@ -82,6 +82,13 @@ impl Answers {
         changes.chain(self.pages.values().map(StoredPage::length)).sum()
     }
 
+    /// Decodes the pages one by one.
+    pub(super) fn proofs(&self) -> impl Iterator<Item = LogPageProof> {
+        self.pages
+            .values()
+            .filter_map(|page| LogPageProof::decode(&page.bytes()).ok())
+    }
+
     /// Cuts the pages of a log down to the entries at `positions`. If that leaves none, one page still proves its head.
     fn narrow(&mut self, (chaincode, log): &(String, Vec<u8>), positions: &BTreeSet<u64>) {
         let name = |from| (chaincode.clone(), log.clone(), from);

@@ -77,6 +77,7 @@ impl Stage {
             timeout: Duration::from_secs(5),
             checkpoint: None,
             customers: None,
+            authorities: Vec::new(),
             read_limit: u64::MAX,
             allowed: Vec::new(),
         };

@@ -102,6 +102,11 @@ fn a_panel_manages_customers_and_a_link_shows_nothing_of_others() {
 }
 
 #[test]
+fn a_stamped_bill_is_valid_from_its_file_alone() {
+    use_portal(&provider(1), "stamps", &[]);
+}
+
+#[test]
 #[ignore = "long"]
 fn a_write_that_is_repeated_while_the_ledger_stands_still_is_noted_once() {
     let provider = provider(3);

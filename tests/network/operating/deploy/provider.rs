@@ -21,7 +21,8 @@ fn script(number: usize, commands: usize) -> String {
             && text.replace("\\\n", "").lines().count() <= commands,
         "{text}"
     );
-    text.to_owned()
+    // Tests ask no public authority.
+    text.replace("http://timestamp.digicert.com", "none")
 }
 
 /// Runs a container of the customer until its page shows it. `get` requests a path with a link's secret.
@@ -57,7 +58,10 @@ fn compose_leads_to_a_link_and_takes_a_backup() {
         return;
     };
     let project = Project(&fixture, "provider");
-    let printed = project.run(&format!("set -e; cd ..\n{}", script(2, 5)));
+    let printed = project.run(&format!(
+        "set -e; echo STAMP_AUTHORITIES=none >>.env; cd ..\n{}",
+        script(2, 5)
+    ));
     wait_for_container(&fixture, &printed, |path, secret| {
         let header = format!("Authorization: Bearer {secret}");
         succeed(Command::new("curl").args(["-s", "-H", &header, &format!("http://127.0.0.1:7800{path}")]))

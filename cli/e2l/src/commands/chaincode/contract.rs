@@ -3,7 +3,7 @@
 use crate::contracts::component::Component;
 use crate::contracts::file::ContractFile;
 use crate::error::{CliError, CliResult};
-use crate::files::cache_dir::cache_dir;
+use crate::files::user_dir::cache_dir;
 use e2l_chaincode_builder::{Built, Package, SourceTree, build_tree};
 use e2l_ledger::validate_name;
 use std::io::Write;

@@ -32,6 +32,10 @@ pub(super) async fn create(session: &Session, handle: &str, days: u16) -> CliRes
         "whoever has this link can open the page of {handle}, until {}",
         record.day(link.expires)
     ));
+    session.note(&format!(
+        "give the customer your network's fingerprint too: {}",
+        session.network()
+    ));
     print_value(session.format(), "url", &url)
 }
 

@@ -81,6 +81,7 @@ pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Setti
         timeout: Duration::from_secs(5),
         checkpoint: None,
         customers: None,
+        authorities: Vec::new(),
         read_limit: global.read_limit(&around)?,
         allowed: Vec::new(),
     })

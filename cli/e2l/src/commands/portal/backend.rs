@@ -198,6 +198,21 @@ impl Backend for SessionBackend {
         self.run(async |session| month_end::report(session, month, directory, cancelled).await)
     }
 
+    fn has_authority(&self) -> bool {
+        !self.session.authorities().is_empty()
+    }
+
+    fn stamp(&self) -> Result<(), Problem> {
+        self.run(async |session| {
+            let stamped = statement::stamp::all_accounts(session).await;
+            session
+                .take_warnings()
+                .iter()
+                .for_each(|warning| tracing::warn!("{warning}"));
+            stamped.map(drop)
+        })
+    }
+
     fn back_up(&self, directory: &Path) -> Result<u64, Problem> {
         self.run(async |session| Ok(backup::write(session, directory).await?.height))
     }

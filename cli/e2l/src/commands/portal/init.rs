@@ -6,7 +6,7 @@ use crate::contracts::genesis::TermsOptions;
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
 use crate::say;
-use crate::settings::{Environment, Global, INSTALLED_DIR};
+use crate::settings::{Environment, Global, INSTALLED_DIR, parse_authorities};
 use crate::values::peer_address::peer_address;
 use e2l_customers::CustomerFile;
 use e2l_devnet::{NetworkOptions, Profile, create};
@@ -30,12 +30,23 @@ pub struct InitArgs {
     /// The address at which customers will reach the portal, such as https://billing.example.org
     #[arg(long, value_name = "URL", value_parser = check_url, default_value = "http://127.0.0.1:7800")]
     url: String,
+    /// The time-stamping authorities that vouch for your bills, such as http://timestamp.digicert.com, separated by commas.
+    /// With `none`, only you do
+    #[arg(long, value_name = "URL|none", value_parser = checked_authorities)]
+    stamp_authorities: String,
     /// The address at which other hosts' collectors reach the peer. The default serves this machine only
     #[arg(long, value_name = "HOST:PORT", value_parser = peer_address, default_value = "127.0.0.1:7051")]
     address: String,
     /// It gets the directories peer, collector, portal and keys; it is left unchanged if it has a portal
     #[arg(long, value_name = "DIR", default_value = INSTALLED_DIR)]
     dir: PathBuf,
+}
+
+fn checked_authorities(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "" => Err("name an address, or `none`".to_owned()),
+        text => parse_authorities(text).map(|_| text.to_owned()),
+    }
 }
 
 /// Runs `e2l portal init`.
@@ -115,7 +126,13 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         toml::Value::from(&*args.name),
         toml::Value::from(&*args.url)
     );
+    let authorities = parse_authorities(&args.stamp_authorities).unwrap_or_default();
+    let authorities = toml::Value::from(Vec::from_iter(authorities.iter().map(ToString::to_string)));
     let finish = || {
+        let mut profile = File::options()
+            .append(true)
+            .open(finance.out.join("profile.toml"))?;
+        writeln!(profile, "stamp_authorities = {authorities}")?;
         for (from, to) in [("peer", &peer), ("collector-1", &collector), ("portal", &portal)] {
             move_into(&home.join(from), to)?;
         }
@@ -132,6 +149,10 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
     say!(
         "The network is founded. The portal's settings are in {}.",
         settings.display()
+    );
+    say!(
+        "Give each customer its fingerprint when they sign up:\n  {}",
+        network.genesis().genesis.digest()
     );
     say!(
         "Keep a copy of the keys in {} offline: a restore needs them.",

@@ -43,7 +43,7 @@ pub(super) struct FileReader<'a> {
     verifier: Verifier<FileSource>,
     shared: SharedPages<LedgerClient>,
     session: &'a Session,
-    /// Opened for the first buyer.
+    /// Opened for the first account.
     customers: Arc<Mutex<Option<CustomerFile>>>,
 }
 
@@ -71,13 +71,25 @@ impl<'a> FileReader<'a> {
         }
     }
 
-    /// Bundles a statement that this reader has checked with its proofs, and with an account's buyer.
+    /// Bundles a statement that this reader has checked with its proofs, and with an account's buyer and time stamps.
     pub async fn file(&self, checked: &CheckedStatement) -> CliResult<StatementFile> {
         let mut file = self.reader().file(checked).await?;
-        if let Some(digest) = buyer_digest(&checked.statement) {
+        let statement = &checked.statement;
+        if let Some(time) = statement.time().filter(|_| statement.account.is_some()) {
             let mut open = self.customers.lock().unwrap_or_else(PoisonError::into_inner);
             let customers = open.take().map_or_else(|| self.session.customers(), Ok)?;
-            file.buyer = open.insert(customers).get(digest)?;
+            let customers = open.insert(customers);
+            file.buyer = buyer_digest(statement)
+                .map(|digest| customers.get(digest))
+                .transpose()?
+                .flatten();
+            // Another issuer's account may have the same handle.
+            if statement.issuer == self.session.actor() {
+                let stamps = customers
+                    .stamps(&statement.customer, time.from..time.to)?
+                    .into_iter();
+                file.set_stamps(&Vec::from_iter(stamps.map(|(_, stamp)| stamp)));
+            }
         }
         Ok(file)
     }

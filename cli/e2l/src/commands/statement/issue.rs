@@ -1,7 +1,7 @@
 //! `e2l statement draft` and `issue`.
 
 use super::file::{FileReader, OutFile};
-use super::{month_end, readiness, show, verdict};
+use super::{month_end, readiness, show, stamp, verdict};
 use crate::commands::billing::{EndArgs, TariffArgs, caller, live_reader, only, send_message};
 use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
@@ -83,7 +83,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     let draft = Draft::new(&record, args.end.of(&record)?, args.add.clone());
     let draft = source.reader().draft(record, &draft).await?;
     let pricing = Pricing::of(&draft.evidence);
-    readiness::check(
+    let amounts = readiness::check(
         session,
         (&draft, &pricing),
         source.is_private(),
@@ -100,6 +100,11 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     let checked = match purpose {
         Purpose::Draft => draft,
         Purpose::Issue => {
+            stamp::before_issue(
+                session,
+                Vec::from_iter(amounts.map(|amounts| (&*name.name, amounts))),
+            )
+            .await?;
             let (source, issued) = issue(session, source, draft, out.is_some()).await?;
             written = write(out.as_ref(), &source, &issued).await?;
             issued

@@ -9,7 +9,7 @@ mod review;
 
 use super::file::FileReader;
 use super::issue::Purpose;
-use super::verdict;
+use super::{stamp, verdict};
 use crate::commands::billing::{EndArgs, accounts, agreed_tariffs};
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// How many bills are read at once.
-const AT_ONCE: usize = 8;
+pub(super) const AT_ONCE: usize = 8;
 
 pub(super) async fn run(
     session: &Session,
@@ -119,6 +119,10 @@ fn path_of(directory: &Path, record: &Record, number: u32) -> PathBuf {
 /// Issues the bills that are ready. Returns the records as they are afterwards.
 async fn issue(session: &Session, bills: &mut [Bill]) -> CliResult<Vec<Record>> {
     let mut ready = Vec::from_iter(bills.iter_mut().filter(|bill| bill.stage == Stage::Ready));
+    let amounts = ready
+        .iter_mut()
+        .filter_map(|bill| Some((&*bill.tariff.name, bill.unstamped.take()?)));
+    stamp::before_issue(session, amounts.collect()).await?;
     let messages = ready.iter().filter_map(|bill| {
         Some(Message {
             issuer: bill.tariff.issuer.clone(),

@@ -1,5 +1,6 @@
 //! The checks before a statement is issued, which fixes what its period costs.
 
+use super::stamp;
 use crate::commands::billing::live_reader;
 use crate::commands::tariff::some_of;
 use crate::error::{CliError, CliResult};
@@ -7,7 +8,9 @@ use crate::output::{quoted, sanitise};
 use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::overrides::Override;
-use e2l_billing::{Details, Pricing, Record, Recordings, Statement, Succession, UnconfirmedRuns};
+use e2l_billing::{
+    DailyAmounts, Details, Pricing, Record, Recordings, Statement, Succession, UnconfirmedRuns,
+};
 use e2l_customers::CustomerFile;
 use e2l_query::CheckedStatement;
 use e2l_reader::rfc3339;
@@ -36,6 +39,7 @@ impl Concern {
 }
 
 /// Checks that a draft, which `pricing` yields, is ready to be issued. Unless `is_issued` is set, it only warns.
+/// Returns the amounts to stamp before that.
 ///
 /// # Errors
 /// The draft is not ready, or no peer answers.
@@ -44,7 +48,7 @@ pub async fn check(
     (draft, pricing): (&CheckedStatement, &Pricing<'_>),
     is_private: bool,
     is_issued: bool,
-) -> CliResult<()> {
+) -> CliResult<Option<DailyAmounts>> {
     let (live, name) = (live_reader(session)?, draft.statement.name());
     // These pages prove nothing that the statement says, so they stay out of its file.
     let with_quiet = live
@@ -58,7 +62,10 @@ pub async fn check(
         with_quiet: with_quiet.as_ref(),
         is_private,
     };
-    for Concern { text, next, .. } in draft.concerns(session, &session.customers()?)? {
+    let customers = session.customers()?;
+    let mut concerns = draft.concerns(session, &customers)?;
+    let amounts = stamp::prepare(session, &customers, (draft.statement, pricing), &mut concerns)?;
+    for Concern { text, next, .. } in concerns {
         match next {
             Some(next) if is_issued => {
                 return Err(CliError::refused(format!("{name} is not issued: {text}"), next));
@@ -67,7 +74,7 @@ pub async fn check(
             None => session.warn(&text),
         }
     }
-    Ok(())
+    Ok(amounts)
 }
 
 /// A statement that is about to be issued.

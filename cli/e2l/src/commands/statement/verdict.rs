@@ -4,7 +4,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::values::overrides::Override;
 use clap::ValueEnum;
-use e2l_query::{Outcome, Verdict};
+use e2l_query::{Outcome, ReasonKind, Verdict};
 
 /// Waives the reasons that `--allow` names.
 pub fn allow(verdict: &mut Verdict, allowed: &[Override]) {
@@ -41,6 +41,13 @@ pub fn refuse_false(verdict: &Verdict, subject: &str) -> CliResult<()> {
 /// Fails with `message` and the verdict's exit code, unless the statement is valid.
 pub fn fail_unless_valid(verdict: &Verdict, message: String) -> CliResult<()> {
     let mut next = verdict.advice().unwrap_or_default().to_owned();
+    if verdict
+        .objections()
+        .next()
+        .is_some_and(|reason| reason.code == ReasonKind::UnknownNetwork)
+    {
+        next += ": add --fingerprint HASH or --previous FILE";
+    }
     // The option is of use only if it waives every reason.
     let waivers: Option<Vec<_>> = verdict.objections().map(|reason| reason.code.waiver()).collect();
     if let Some(mut waivers) = waivers {

@@ -3,7 +3,9 @@
 
 use super::reconcile::{objects, show as show_comparison};
 use super::show::text;
+use super::trust::BillArgs;
 use super::verdict;
+use crate::commands::verify::no_genesis;
 use crate::error::{CliError, CliResult, Exit};
 use crate::files::checkpoint;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, whole_stamp};
@@ -20,7 +22,10 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Verifies a statement against a genesis, and prints the verdict.
+/// Where the text of a labelled line begins.
+const INDENT: &str = "            ";
+
+/// Verifies a statement against the reader's genesis, or else the one that it carries, and prints the verdict.
 ///
 /// `content` is the text that `file` was parsed from. `caller` is the user's session, if a network or profile
 /// is named.
@@ -29,11 +34,13 @@ use std::sync::Arc;
 /// The statement is not valid (exit 1), is undecided (exit 3), or needs a later release (exit 2).
 pub fn verify_statement(
     (file, content): (&StatementFile, &str),
-    anchor: Anchor,
+    (own, args): (Option<Anchor>, &BillArgs),
     (checkpoint, caller): (Option<&Path>, Option<&Session>),
     (format, allowed): (Format, &[Override]),
 ) -> CliResult<()> {
-    let anchor = Arc::new(anchor);
+    let is_own = own.is_some();
+    let carried = || Some(Anchor::checked(&file.genesis()?));
+    let anchor = Arc::new(own.or_else(carried).ok_or_else(no_genesis)?);
     let customer = caller.filter(|session| session.actor() == file.statement.customer);
     // Read the checkpoint first: it adds configurations to the anchor, which say who may sign at each height.
     let checkpoint = checkpoint
@@ -49,6 +56,10 @@ pub fn verify_statement(
         .map_err(|error| not_valid(file, &error))
         .and_then(|verified| {
             let header = &verified.block.header;
+            if args.fingerprint.is_some_and(|known| known != header.network) {
+                let why = "it is from another network than your fingerprint";
+                return Err(not_valid(file, &InvalidBill::Unproven(why.to_owned())));
+            }
             if checkpoint
                 .is_some_and(|known| known.height == header.height && known.header != header.digest())
             {
@@ -61,6 +72,7 @@ pub fn verify_statement(
             Ok(verified)
         });
     let mut verified = verified.inspect_err(|error| print_refusal(error, format))?;
+    args.weigh(&mut verified, &anchor, is_own)?;
     verdict::allow(&mut verified.verdict, allowed);
     let printed = print(file, &verified, (checkpoint, customer.is_some()), format);
     // The verdict comes first, because a closed pipe ends the command with exit code 0.
@@ -103,6 +115,8 @@ fn print(
         object["issued"] = verified.issued.as_ref().map(sender).into();
         object["height"] = verified.block.header.height.into();
         object["signed_by"] = json!(verified.block.endorsed_by);
+        object["vouchers"] = json!(verified.vouchers);
+        object["continuity"] = json!(verified.continuity);
         object["is_own_agreement"] = is_own.into();
         object["agreed"] = verified
             .agreements
@@ -118,11 +132,19 @@ fn print(
     {
         writeln!(out, "{}", terminal.wrap(&line, "  "))?;
     }
+    writeln!(out)?;
+    for (what, fact) in verified.summary() {
+        writeln!(
+            out,
+            "{what:<11} {}",
+            &terminal.wrap(&format!("{INDENT}{}", sanitise(&fact)), INDENT)[INDENT.len()..]
+        )?;
+    }
     writeln!(out, "\n{}", text(statement, terminal))?;
-    for (what, fact) in facts(file, verified, (checkpoint, is_own)) {
+    for (what, fact) in facts(verified, (checkpoint, is_own)) {
         writeln!(out, "{what:<11} {}", sanitise(&fact))?;
     }
-    if verified.verdict.outcome() != Outcome::Invalid {
+    if verified.verdict.outcome() != Outcome::Invalid && statement.account.is_none() {
         let height = verified.verdict.checked_height;
         writeln!(
             out,
@@ -142,10 +164,8 @@ fn print(
     Ok(())
 }
 
-/// Returns the labelled lines under the verdict: who has issued, agreed and signed, the checkpoint and the
-/// genesis.
+/// Returns the labelled lines under the statement: who has issued, agreed and signed, and the checkpoint.
 fn facts(
-    file: &StatementFile,
     verified: &VerifiedBill,
     (checkpoint, is_own): (Option<Checkpoint>, bool),
 ) -> Vec<(&'static str, String)> {
@@ -163,13 +183,11 @@ fn facts(
             .iter()
             .map(|(agreement, _)| ("agreed", said(agreement))),
     );
-    facts.push((
-        "",
-        match is_own {
-            true => "with a key of your own certificate authority".to_owned(),
-            false => "(the customer checks that key by running this with its profile)".to_owned(),
-        },
-    ));
+    let key = match is_own {
+        true => "with a key of your own certificate authority",
+        false => "(the customer checks that key by running this with its profile)",
+    };
+    facts.extend(verified.agreements.first().map(|_| ("", key.to_owned())));
     facts.push((
         "signed",
         format!(
@@ -187,7 +205,6 @@ fn facts(
             ),
         )
     }));
-    facts.push(("genesis", file.statement.network.to_string()));
     facts
 }
 

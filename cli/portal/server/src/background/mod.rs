@@ -3,7 +3,8 @@
 //!
 //! ```text
 //! month_end ─► ledger ─► notices ─► outbox ─► courier ─► mail, webhook
-//!                 └────► backups ────────────────┘ a bill's messages wait for its backup
+//!                 ├────► backups ────────────────┘ a bill's messages wait for its backup
+//!                 └────► stamps
 //! ```
 
 mod backups;
@@ -11,6 +12,7 @@ mod courier;
 mod mail;
 mod month_end;
 mod notices;
+mod stamps;
 mod status;
 mod webhook;
 
@@ -83,6 +85,7 @@ pub fn start(portal: &Portal) -> JoinSet<()> {
     tasks.spawn(watch(portal.clone()));
     tasks.spawn(backups::keep_up(portal.clone()));
     tasks.spawn(month_end::when_due(portal.clone()));
+    tasks.spawn(stamps::daily(portal.clone()));
     tasks.spawn(notices::watch_budgets(portal.clone()));
     for channel in portal.background.channels() {
         tasks.spawn(courier::deliver(portal.clone(), channel));

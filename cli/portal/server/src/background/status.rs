@@ -5,6 +5,7 @@ use crate::problem::Problem;
 use crate::state::Shared;
 use e2l_daemon::{Metrics, Monitored};
 use e2l_reader::rfc3339;
+use e2l_usage::DAY;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -17,6 +18,13 @@ pub struct Status {
     pub backup_error: Option<String>,
     /// Why the last automatic month-end has failed, or has held bills back.
     pub month_end_error: Option<String>,
+    /// Why the last time stamp has failed.
+    pub stamp_error: Option<String>,
+    /// When all accounts were last stamped.
+    #[schema(format = DateTime)]
+    last_stamp: Option<String>,
+    #[serde(skip)]
+    pub(super) stamped: Option<i64>,
     /// When the newest backup was taken.
     #[schema(format = DateTime)]
     last_backup: Option<String>,
@@ -30,9 +38,11 @@ pub struct Status {
 
 impl Background {
     pub fn status(&self) -> Status {
+        let status = self.status.lock().clone();
         Status {
             last_backup: self.backups.newest().map(|backup| rfc3339(backup.time)),
-            ..self.status.lock().clone()
+            last_stamp: status.stamped.map(rfc3339),
+            ..status
         }
     }
 
@@ -43,6 +53,14 @@ impl Background {
             tracing::error!("{new}");
         }
         *part(&mut status) = failure;
+    }
+}
+
+impl Shared {
+    /// Returns whether more than a day has passed without a stamp, or none has ever worked.
+    fn is_stamp_overdue(&self, status: &Status) -> bool {
+        let is_old = |last: i64| self.backend.now() - last > DAY + DAY / 24;
+        status.stamped.map_or(status.stamp_error.is_some(), is_old)
     }
 }
 
@@ -59,6 +77,11 @@ impl Monitored for Shared {
             "backup_timestamp_seconds",
             "When the newest backup was taken.",
             backup as f64 / 1e9,
+        );
+        metrics.gauge(
+            "stamp_overdue",
+            "1 after a day without a time stamp.",
+            self.is_stamp_overdue(&status).into(),
         );
         metrics.gauge(
             "overdue_customers",
@@ -100,11 +123,14 @@ impl Monitored for Shared {
                 "mails and webhooks that fail: see `e2l portal outbox`",
             ),
         ];
+        let counted = counts.iter().filter(|(count, _)| *count > 0);
+        let stamp = self
+            .is_stamp_overdue(&status)
+            .then(|| "no time stamp for over a day: see `e2l doctor`".to_owned());
         Vec::from_iter(
-            counts
-                .iter()
-                .filter(|(count, _)| *count > 0)
-                .map(|(count, what)| format!("{count} {what}")),
+            counted
+                .map(|(count, what)| format!("{count} {what}"))
+                .chain(stamp),
         )
     }
 }

@@ -1,20 +1,15 @@
 //! Sends webhooks, signed as Standard Webhooks say (<https://www.standardwebhooks.com>).
 
 use super::courier::Failure;
+use crate::http_client::{HttpClient, http_client, with_causes};
 use crate::settings::{WebhookSettings, protected_uri};
-use axum::body::Bytes;
 use axum::http::{Request, Uri};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use e2l_customers::Delivery;
 use e2l_reader::rfc3339;
 use http_body_util::Full;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use ring::hmac;
-use rustls::{ClientConfig, RootCertStore};
 use serde_json::json;
 use std::error::Error;
 use std::time::Duration;
@@ -26,7 +21,7 @@ const MIN_SECRET_BYTES: usize = 24;
 pub struct Webhook {
     url: Uri,
     key: hmac::Key,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    client: HttpClient,
 }
 
 fn key(secret: &str) -> Option<hmac::Key> {
@@ -42,36 +37,21 @@ impl Webhook {
         if *settings == WebhookSettings::default() {
             return Ok(None);
         }
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        let tls = ClientConfig::builder_with_provider(e2l_identity::crypto_provider())
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .build();
         Ok(Some(Self {
             url: protected_uri(&settings.url).map_err(|why| format!("`webhook.url`: {why}"))?,
             key: key(&settings.secret)
                 .ok_or("`webhook.secret`: make one with `echo whsec_$(openssl rand -base64 32)`")?,
-            client: Client::builder(TokioExecutor::new())
-                .pool_max_idle_per_host(0)
-                .build(connector),
+            client: http_client().map_err(|error| error.to_string())?,
         }))
     }
 
     pub async fn send(&self, delivery: &Delivery, now: i64) -> Result<(), Failure> {
-        self.post(delivery, now / 1_000_000_000).await.map_err(|error| {
-            let causes = std::iter::successors(Some(&*error as &dyn Error), |cause| (*cause).source());
-            Failure {
-                error: Vec::from_iter(causes.map(ToString::to_string)).join(": "),
+        self.post(delivery, now / 1_000_000_000)
+            .await
+            .map_err(|error| Failure {
+                error: with_causes(&*error),
                 is_of_channel: true,
-            }
-        })
+            })
     }
 
     async fn post(&self, delivery: &Delivery, timestamp: i64) -> Result<(), Box<dyn Error + Send + Sync>> {

@@ -86,13 +86,13 @@ fn amount(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>, be
 
 /// The lowest and the highest quantity of a line, and how much the hosts' sizes take from the billed one.
 #[derive(Default)]
-struct Measured {
-    least: Exact,
-    most: Exact,
+pub(super) struct Measured {
+    pub least: Exact,
+    pub most: Exact,
     above_hosts: Exact,
 }
 
-fn quantity(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> Measured {
+pub(super) fn quantity(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> Measured {
     if priced.rate.per == Unit::Month {
         let months = scope.terms.months(scope.time);
         let months: Exact = months
@@ -180,13 +180,13 @@ pub fn cost_at_pace(
 }
 
 /// Returns the price of the quantities in a line's tiers.
-fn cost(priced: &PricedLine, quantities: &[Exact]) -> Exact {
+pub(super) fn cost(priced: &PricedLine, quantities: &[Exact]) -> Exact {
     let each = quantities.iter().zip(&priced.tiers);
     each.map(|(quantity, (_, price))| quantity * price).sum()
 }
 
 /// Returns the quantities above which a line's tiers begin in a month.
-fn thresholds(scope: VersionScope<'_>, priced: &PricedLine, month: Interval) -> Vec<Exact> {
+pub(super) fn thresholds(scope: VersionScope<'_>, priced: &PricedLine, month: Interval) -> Vec<Exact> {
     let share = share(scope, month);
     priced.tiers.iter().map(|(above, _)| above * &share).collect()
 }
@@ -198,7 +198,7 @@ pub fn share(scope: VersionScope<'_>, month: Interval) -> Exact {
 
 /// Returns the lowest and the highest quantity that has used up a line's free units and tiers within the time of
 /// `scope`, which may lie before its version began. Each version counts what it has billed for that line.
-fn used(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (Exact, Exact) {
+pub(super) fn used(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (Exact, Exact) {
     if book.rules == Rules::V1 {
         let all = quantity(scope, priced, book);
         return (all.least, all.most);
@@ -221,7 +221,7 @@ fn used(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (
 }
 
 /// Distributes the quantity `added` among the tiers, given that the month's earlier usage is `before`.
-fn fill(quantities: &mut [Exact], thresholds: &[Exact], before: Exact, added: &Exact) {
+pub(super) fn fill(quantities: &mut [Exact], thresholds: &[Exact], before: Exact, added: &Exact) {
     let mut until = &before + added;
     for (quantity, above) in quantities.iter_mut().zip(thresholds).rev() {
         let from = above.max(&before);

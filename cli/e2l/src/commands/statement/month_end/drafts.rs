@@ -4,13 +4,15 @@ use super::AT_ONCE;
 use crate::commands::billing::EndArgs;
 use crate::commands::statement::file::FileReader;
 use crate::commands::statement::readiness::{Concern, Unissued};
+use crate::commands::statement::stamp;
 use crate::commands::tariff::some_of;
 use crate::error::{Cause, CliError, CliResult};
 use crate::reading::progress::Progress;
 use crate::session::Session;
 use e2l_billing::contract::{Issued, Rounding};
 use e2l_billing::{
-    Coverage, Draft, Pricing, Record, Statement, Sums, TariffName, Until, decimals_of, fixed, round,
+    Coverage, DailyAmounts, Draft, Pricing, Record, Statement, Sums, TariffName, Until, decimals_of, fixed,
+    round,
 };
 use e2l_customers::CustomerFile;
 use e2l_usage::{DAY, Interval};
@@ -43,6 +45,8 @@ pub struct Bill {
     pub previous: Option<Issued>,
     pub is_account: bool,
     pub concerns: Vec<Concern>,
+    /// The amounts to stamp before it is issued.
+    pub unstamped: Option<DailyAmounts>,
 }
 
 impl Bill {
@@ -57,6 +61,7 @@ impl Bill {
             previous: record.before(number).cloned(),
             is_account: record.is_account(),
             concerns: Vec::new(),
+            unstamped: None,
         }
     }
 
@@ -194,6 +199,12 @@ impl Drafter<'_> {
             is_private,
         };
         bill.concerns = draft.concerns(self.session, &self.customers)?;
+        bill.unstamped = stamp::prepare(
+            self.session,
+            &self.customers,
+            (&statement, &pricing),
+            &mut bill.concerns,
+        )?;
         if !statement.late.is_empty() {
             let (names, decimals) = (
                 statement.late.iter().map(|run| &run.name),

@@ -1,0 +1,133 @@
+//! Checks bills for `verify.html`, as `e2l verify` does.
+
+use e2l_billing::{StatementFile, UnreadableFile};
+use e2l_ledger::GenesisFile;
+use e2l_ledger::proof::Anchor;
+use e2l_query::{InvalidBill, Trust, VerifiedBill, parse_fingerprint, verify_bill};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+wit_bindgen::generate!({
+    inline: "package event2ledger:bills;
+             world verifier { export check-bill: func(bill: string, other: string, known: string) -> string; }"
+});
+
+/// Why there is no verdict: `invalid` or `unreadable`, and the reason.
+type Failure = (&'static str, String);
+
+/// What the reader has given besides its bills.
+#[derive(Deserialize)]
+struct Known {
+    /// The text of its own genesis file.
+    genesis: Option<String>,
+    /// Root certificates in PEM.
+    roots: Option<String>,
+    fingerprint: Option<String>,
+    independent: Vec<String>,
+    /// The `sender` of each bill whose fingerprint it has confirmed.
+    senders: Vec<String>,
+}
+
+struct Verifier;
+
+impl Guest for Verifier {
+    /// Verifies a bill. Unless `other` is empty, the later of the two is judged, and must continue the earlier. `known` is the
+    /// JSON of a [`Known`].
+    ///
+    /// If page and data follow from the proofs, the returned JSON has the [`Verdict`](e2l_query::Verdict) as `verdict`, the
+    /// `summary`, the `sender` to remember, the other `actors` that have signed an account's bill, and whether all that
+    /// `is_of_other`. Otherwise it has a `failure`, or that the other bill `is_unrelated`, and the reason `why`.
+    fn check_bill(bill: String, other: String, known: String) -> String {
+        let answer = judge(&bill, &other, &known);
+        answer
+            .unwrap_or_else(|(failure, why)| json!({ "failure": failure, "why": why }))
+            .to_string()
+    }
+}
+
+export!(Verifier);
+
+fn judge(bill: &str, other: &str, known: &str) -> Result<Value, Failure> {
+    let unreadable = |why: String| ("unreadable", why);
+    let known: Known = serde_json::from_str(known).map_err(|error| unreadable(error.to_string()))?;
+    let own = known.genesis.as_deref().map(anchor_of).transpose();
+    let own = own.map_err(|why| unreadable(format!("the genesis cannot be used: {why}")))?;
+    let mut bill = verified(bill, own.as_ref())?;
+    let mut trust = Trust {
+        independent: known.independent,
+        knows_network: own.is_some(),
+        ..Trust::default()
+    };
+    let mut is_of_other = false;
+    if !other.is_empty() {
+        let unrelated = |why: String| Ok(json!({ "is_unrelated": true, "why": why }));
+        let mut earlier = match verified(other, own.as_ref()) {
+            Ok(earlier) => earlier,
+            Err((_, why)) => return unrelated(why),
+        };
+        let [own, other] = [&bill, &earlier].map(|one| (&one.statement.until, one.statement.number));
+        is_of_other = other > own;
+        if is_of_other {
+            std::mem::swap(&mut bill, &mut earlier);
+        }
+        if let Err(why) = bill.follow(&earlier) {
+            return unrelated(why);
+        }
+        trust.knows_network |= earlier.sender_id() == bill.sender_id();
+    }
+    if let Some(text) = known.fingerprint {
+        if parse_fingerprint(&text).map_err(unreadable)? != bill.statement.network {
+            return Err((
+                "invalid",
+                "it is from another network than your fingerprint".to_owned(),
+            ));
+        }
+        trust.knows_network = true;
+    }
+    if let Some(pem) = known.roots {
+        let added = trust.roots.add(pem.as_bytes());
+        added.map_err(|why| unreadable(format!("the file of root certificates cannot be used: {why}")))?;
+    }
+    let sender = bill.sender_id().to_string();
+    trust.knows_network |= known.senders.contains(&sender);
+    bill.weigh(&trust);
+    let statement = &bill.statement;
+    let signers = bill
+        .block
+        .endorsed_by
+        .iter()
+        .filter(|_| statement.account.is_some());
+    Ok(json!({
+        "verdict": bill.verdict, "summary": bill.summary(), "sender": sender, "is_of_other": is_of_other,
+        "name": statement.name(), "customer": statement.customer,
+        "actors": Vec::from_iter(signers.filter(|actor| **actor != statement.issuer)),
+    }))
+}
+
+fn anchor_of(genesis: &str) -> Result<Anchor, String> {
+    let genesis: GenesisFile = serde_json::from_str(genesis).map_err(|error| error.to_string())?;
+    Anchor::new(&genesis).map_err(|error| error.to_string())
+}
+
+/// Verifies a bill against the reader's `own` genesis, or else the one that it carries.
+fn verified(html: &str, own: Option<&Anchor>) -> Result<VerifiedBill, Failure> {
+    let too_new = |why: String| ("unreadable", format!("{why}: upgrade to a newer verify.html"));
+    let file = StatementFile::parse(html).map_err(|error| match error {
+        UnreadableFile::Version(_) => too_new(error.to_string()),
+        UnreadableFile::Malformed(why) => ("invalid", format!("it is not a complete bill: {why}")),
+    })?;
+    let file = file.ok_or(("unreadable", "this is not a bill".to_owned()))?;
+    let anchor = own
+        .map(Anchor::afresh)
+        .or_else(|| Some(Anchor::checked(&file.genesis()?)));
+    let anchor = anchor.ok_or((
+        "unreadable",
+        "this bill is of release 0.1.0: add your own copy of genesis.json".to_owned(),
+    ))?;
+    let verified = futures::executor::block_on(verify_bill(&file, html, Arc::new(anchor), None));
+    verified.map_err(|error| match error {
+        InvalidBill::Unsupported(why) => too_new(why),
+        error => ("invalid", error.to_string()),
+    })
+}
