@@ -321,15 +321,15 @@ class Computation:
             containers = [one for view in views for one in view.containers]
             return stamps.by_day(issue, rules.lines_of(issue, containers), [Life(one, one.recordings) for one in containers])
 
-        charged = [(one.statement, one.now.amount - one.before.amount) for one in self.corrections if one.now.amount > one.before.amount]
+        charged = {one.statement for one in self.corrections if one.now.amount > one.before.amount}
         raised: stamps.Days = {}
-        for issue in (one for one in self.issue.earlier if one.json["number"] in dict(charged)):
+        for issue in (one for one in self.issue.earlier if one.json["number"] in charged):
             now, height = self.read(issue, self.height, issue.closing()), self.issue.earlier[-1].json["height"]
             before = by_day(issue, [self.exchange.view(self.ledger, issue, view.actor, height, issue.closing(), view) for view in now])
             raised |= {day: amount - before[day] for day, amount in by_day(issue, now).items()}
         of = self.ledger.anchor.network, f"{statement['issuer']}/{statement['tariff']}", statement["currency"], self.decimals
         billed = stamps.Amounts(of, self.issue.period[0], by_day(self.issue, self.views), raised)
-        return stamps.unstamped(billed, sum((amount for _, amount in charged), ZERO), Fraction(statement["rounding"]), stamps.counting(packed, roots))
+        return stamps.unstamped(billed, Fraction(statement["total"]) - sum(stamps.gross(*extra) for extra in self.extras), stamps.counting(packed, roots))
 
     def reporting(self) -> list[Json]:
         collectors = sorted((one for view in self.views for one in view.collectors.values()), key=lambda one: one.name)

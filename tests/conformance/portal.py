@@ -605,11 +605,16 @@ def verify_on_page(authority, fingerprint):
         drop("dingo-1.html")
         page.says("undecided", "Test signer, is not certified by a trusted root")
         drop("dingo-2.html", "dingo-1.html", authority.root)
-        page.says("This bill is valid", "provider/dingo/2", "it continues provider/dingo/1")
+        page.says("is NEW to you", "it continues provider/dingo/1")
+        page.click("I have checked the earlier bill before, so I know its sender")
+        page.says("This bill is valid", "provider/dingo/1 is valid", "dingo (Dingo): check that this is you")
+        page.browser.execute_script("localStorage.clear()")
+        drop(ROOT / "actors/provider/admin/customers.db")
+        page.says("customers.db: this is not a bill")
         drop("dingo-2.html", "bison-1.html")
         page.says("cannot be checked", "not for the same account")
         drop("dingo-1.html", authority.root)
-        page.says("undecided", "network is NEW to you", "Test signer, by time stamps")
+        page.says("undecided", "is NEW to you", "Test signer, by time stamps")
         page.browser.save_screenshot(str(SHOTS / "verify-new-network.png"))
         for typed, verdict in [("0" * 64, "another network than your fingerprint"), (fingerprint.upper(), "This bill is valid")]:
             page.find("#network input").clear()
@@ -638,7 +643,7 @@ def stamp_by_portal(authority, url):
             page.check("remembered")
             page.browser.execute_script("""
                 const [key] = Object.keys(localStorage), seen = JSON.parse(localStorage[key]);
-                seen.logs["eventdb:owner/provider/project=bison-site"].length -= 1;
+                seen.logs["eventdb:owner/provider/project=bison-site"][0].length -= 1;
                 localStorage[key] = JSON.stringify(seen);""")
             for _ in range(2):
                 page.browser.refresh()
@@ -654,7 +659,7 @@ def stamps():
     trust = ["--trust", authority.root]
     assert "nobody but Example Hosting" in verify("dingo-1.html", code=3)
     said = verify("dingo-1.html", *trust, code=3)
-    assert "network is NEW to you" in said, said
+    assert "is NEW to you" in said, said
     fingerprint = re.search("fingerprint ([0-9a-f]{64})", said)[1]
     assert "it continues provider/dingo/1" in verify("dingo-2.html", "--previous", "dingo-1.html", *trust, code=0)
     verify("dingo-1.html", "--genesis", ROOT / "genesis.json", *trust, code=0)
@@ -663,7 +668,8 @@ def stamps():
     verify("dingo-1.html", "--fingerprint", fingerprint, *trust, code=0)
     assert "Test signer, by time stamps" in verify("dingo-2.html", *trust, code=0)
     # Nobody has stamped the beginning of last month.
-    assert f"NO TIME STAMP from within seven days: {MONTH}-01 to" in verify("bison-1.html", *trust, code=3)
+    said = verify("bison-1.html", *trust, code=3)
+    assert f"NO TIME STAMP from within seven days: {MONTH}-01 to" in said and "is NEW to you" in said, said
     data = (ROOT / "bills/dingo-1.html").read_text().replace("\n", "")
     packed = zlib.decompress(base64.b64decode(re.search('"stamps":"(.*?)"', data)[1]))
     assert b"dingo" in packed and not re.search(b"alpaca|bison|coyote", packed)

@@ -15,7 +15,7 @@ import check_vectors as formats
 from bill_proofs import DAY, SECOND, Issue, Span, Version, both, require
 from billing_rules import ZERO, Life, Line, Usage, rounded
 
-REACH, MAX_BYTES, FREE_ROUNDING = 7 * DAY, 8 * 2**20, 10
+REACH, DRIFT, MAX_BYTES, FREE_ROUNDING = 7 * DAY, 3600 * SECOND, 8 * 2**20, 10
 Days = dict[Span, Fraction]
 
 
@@ -30,15 +30,21 @@ class Amounts(NamedTuple):
 def days_of(version: Version, span: Span) -> Iterator[Span]:
     since = span[0]
     while since < span[1]:
-        until = min(version.calendar.start(version.calendar.local(since).date() + timedelta(1)), span[1])
+        starts = (version.calendar.start(version.calendar.local(since).date() + timedelta(ahead)) for ahead in (1, 2))
+        until = min(*(start for start in starts if start > since), span[1])
         yield since, until
         since = until
 
 
+def gross(version: Version, net: Fraction) -> Fraction:
+    return net * (1 + sum((percent for _, percent in version.taxes), ZERO) / 100)
+
+
 def price(line: Line, share: Fraction, first: Fraction, last: Fraction) -> Fraction:
-    """The price of a month's units from `first` to `last`, if `share` of its free units and tiers apply."""
+    """The price with taxes of a month's units from `first` to `last`, if `share` of its free units and tiers apply."""
     tiers = pairwise([*(above * share for above, _ in line.rate.prices), last])
-    return sum((max(min(last, below) - max(first, above), ZERO) * each for (above, below), (_, each) in zip(tiers, line.rate.prices, strict=True)), ZERO)
+    net = sum((max(min(last, below) - max(first, above), ZERO) * each for (above, below), (_, each) in zip(tiers, line.rate.prices, strict=True)), ZERO)
+    return gross(line.version, net)
 
 
 def by_day(issue: Issue, lines: list[Line], lives: list[Life]) -> Days:
@@ -68,8 +74,9 @@ def time_of(token: bytes, root: bytes, trusted: Path) -> int | None:
     if not (found := re.search(r"Time stamp: (\w+ +\d+ [\d:]+)\S* (\d+) GMT", openssl("-reply", "-text").stdout.decode())):
         return None
     seconds = int(datetime.strptime(" ".join(found.groups()), "%b %d %H:%M:%S %Y").replace(tzinfo=UTC).timestamp())
-    checked = openssl("-verify", "-digest", hashlib.sha256(root).hexdigest(), "-CAfile", str(trusted), "-attime", str(seconds))
-    return None if checked.returncode else seconds * SECOND
+    checks = (openssl("-verify", "-digest", hashlib.new(name, root).hexdigest(), "-CAfile", str(trusted), "-attime", str(seconds))
+              for name in ("sha256", "sha384", "sha512"))
+    return None if all(check.returncode for check in checks) else seconds * SECOND
 
 
 def counting(packed: bytes, trusted: Path) -> Iterator[tuple[int, Amounts]]:
@@ -97,14 +104,15 @@ def counting(packed: bytes, trusted: Path) -> Iterator[tuple[int, Amounts]]:
 def excess(billed: Days, stamped: list[tuple[int, Days]]) -> Fraction:
     highest: Days = defaultdict(Fraction)
     for time, days in stamped:
-        highest |= {day: max(highest[day], amount) for day, amount in days.items() if time <= day[1] + REACH}
+        highest |= {day: max(highest[day], amount) for day, amount in days.items() if -DRIFT <= time - day[1] <= REACH}
     return sum((max(rounded(amount, 9) - highest[day], ZERO) for day, amount in billed.items()), ZERO)
 
 
-def unstamped(billed: Amounts, charged: Fraction, rounding: Fraction, stamps: Iterator[tuple[int, Amounts]]) -> Fraction | None:
-    """What a statement bills beyond its stamps, or none if no stamp counts. Its positive corrections sum up to `charged`."""
+def unstamped(billed: Amounts, total: Fraction, stamps: Iterator[tuple[int, Amounts]]) -> Fraction | None:
+    """What a statement bills beyond its stamps, or none if no stamp counts. `total` is without its extras."""
     own, decimals = [(time, amounts) for time, amounts in stamps if amounts.of == billed.of], billed.of[3]
     lines = excess(billed.lines, [(time, amounts.lines) for time, amounts in own])
     corrections = excess(billed.corrections, [(time, amounts.corrections) for time, amounts in own if amounts.since == billed.since])
-    gained = max(rounding - Fraction(FREE_ROUNDING, 10**decimals), ZERO)
-    return rounded(lines + min(corrections, charged) + gained, decimals) if own else None
+    days, raises = (sum((max(rounded(amount, 9), ZERO) for amount in each.values()), ZERO) for each in (billed.lines, billed.corrections))
+    gained = max(total - days - raises - Fraction(FREE_ROUNDING, 10**decimals), ZERO)
+    return rounded(lines + min(corrections, max(total - days, ZERO)) + gained, decimals) if own else None

@@ -93,10 +93,10 @@ async function show(loading = load()) {
     return fail(t("mark.failed"), h("p", {}, t("mark.failed.next", { provider: provider.name })), checked.failed && h("p", { class: "soft" }, quote(checked.failed)));
   }
   if (checked.answer && (checked.changed || (seen.network ?? checked.network) !== checked.network)) {
-    const goOn = () => (remember(holder.customer, checked), show());
+    const goOn = () => (remember(holder.customer, { network: checked.network }), show());
     return fail(t("mark.changed"), h("p", {}, t("mark.changed.next", { provider: provider.name })), h("p", {}, action(t("mark.changed.accept"), goOn)));
   }
-  if (checked.answer) remember(holder.customer, checked, seen.logs);
+  if (checked.answer) remember(holder.customer, checked);
   Object.assign(answer, checked.answer);
   mark.className = checked.answer ? "verdict mark" : "verdict soft";
   mark.textContent = t(checked.answer ? "mark.checked" : "mark.unable");

@@ -1,6 +1,6 @@
 // What this browser has seen of a customer's record. In an honest one, logs only grow.
 
-/** @typedef {Record<string, { height: number, length: number, root: string }>} Logs */
+/** @typedef {Record<string, { height: number, length: number, root: string }[]>} Logs */
 /** @typedef {{ network?: string, logs: Logs }} Seen */
 
 const keyOf = (/** @type {string} */ customer) => `seen ${location.pathname} ${customer}`;
@@ -14,15 +14,9 @@ export function recall(customer) {
   }
 }
 
-/**
- * Adds to what was seen `before`. A browser without room or storage remembers nothing.
- * @param {string} customer
- * @param {Partial<Seen>} seen
- * @param {Logs} [before]
- */
-export function remember(customer, { network, logs = {} }, before = {}) {
-  const grown = Object.entries(logs).filter(([name, { length }]) => length >= (before[name]?.length ?? 1));
+/** A browser without room or storage remembers nothing. @param {string} customer @param {Partial<Seen>} seen */
+export function remember(customer, { network, logs = {} }) {
   try {
-    localStorage.setItem(keyOf(customer), JSON.stringify({ network, logs: { ...before, ...Object.fromEntries(grown) } }));
+    localStorage.setItem(keyOf(customer), JSON.stringify({ network, logs }));
   } catch { /* It compares with less next time. */ }
 }

@@ -6,7 +6,7 @@ use crate::common::hosting::{HOUR, Host, Hosting, as_plan, life, month, price_li
 use crate::random_bills::python;
 use e2l_billing::contract::{Tariff, TariffAction};
 use e2l_billing::{Draft, Leaf, Pricing, Stamp, StatementFile, Until};
-use e2l_customers::CustomerFile;
+use e2l_customers::{CustomerFile, TokenFacts};
 use e2l_ledger::proof::Anchor;
 use e2l_query::{Outcome, ReasonKind, Trust, VerifiedBill, verify_bill};
 use e2l_timestamp::{Error, Roots, Token};
@@ -86,8 +86,12 @@ impl Authority {
     fn keep(&self, hosting: &Hosting, until: i64) {
         let Stamp { leaf, token } = self.stamp_until(hosting, until);
         let mut file = CustomerFile::open(&self.path("customers.db")).unwrap();
-        file.add_stamp((&token, hosting.now), true, [("a", &leaf)])
-            .unwrap();
+        let facts = TokenFacts {
+            time: hosting.now,
+            is_daily: true,
+            is_public: true,
+        };
+        file.add_stamp(&token, facts, [("a", &leaf)]).unwrap();
     }
 
     /// Lets days pass, and stamps after each.
@@ -165,18 +169,20 @@ enum Fraud {
     LongerRun,
     InventedContainer,
     HigherPrice,
+    HigherTax,
     CutBack,
     PretendedOutage,
     LargerLateDays,
 }
 
-/// A fee of 5.00, and 1.00 for each hour beyond 48.
+/// A fee of 5.00, and 1.00 for each hour beyond 48, with a tax of 25%.
 fn plan(fraud: Fraud) -> Tariff {
     let mut plan = as_plan("basic", price_list());
     plan.lines.truncate(2);
     let hours = &mut plan.lines[1];
     (hours.free, hours.tiers) = (Some("48".to_owned()), Vec::new());
     hours.price = if fraud == Fraud::HigherPrice { "1.5" } else { "1" }.to_owned();
+    plan.taxes[0].percent = if fraud == Fraud::HigherTax { "75" } else { "25" }.to_owned();
     plan.late_days = if fraud == Fraud::LargerLateDays { 30 } else { 7 };
     plan
 }
@@ -242,12 +248,13 @@ fn an_honest_month_is_valid_and_no_rebuilt_one_is() {
         );
 
         for (fraud, raised) in [
-            (Fraud::LongerRun, "2.00"),
-            (Fraud::InventedContainer, "4.00"),
-            (Fraud::HigherPrice, "229.50"),
-            (Fraud::CutBack, "405.00"),
-            (Fraud::PretendedOutage, "7.00"),
-            (Fraud::LargerLateDays, "6.00"),
+            (Fraud::LongerRun, "2.50"),
+            (Fraud::InventedContainer, "5.00"),
+            (Fraud::HigherPrice, "286.88"),
+            (Fraud::HigherTax, "231.37"),
+            (Fraud::CutBack, "506.25"),
+            (Fraud::PretendedOutage, "8.75"),
+            (Fraud::LargerLateDays, "7.50"),
         ] {
             hosting = hosting.rebuilt([plan(fraud)]);
             february(&mut hosting, fraud, |_, _| {});
@@ -324,6 +331,75 @@ fn only_a_trusted_authority_and_a_known_network_make_a_bill_valid() {
 }
 
 #[test]
+fn signatures_count_only_for_a_reader_who_knows_the_actors() {
+    deep(|| {
+        let mut hosting = Hosting::with(price_list());
+        hosting.issue(day(2));
+        let page = hosting.bill(1).1;
+        let trust = Trust {
+            knows_network: true,
+            ..Trust::default()
+        };
+        assert_eq!(reasons(&weighed(&page, &trust)), [ReasonKind::IssuerOnly]);
+        let independent = ["developer", "user"].map(str::to_owned).to_vec();
+        for trust in [
+            Trust {
+                has_genesis: true,
+                ..Trust::default()
+            },
+            Trust { independent, ..trust },
+        ] {
+            assert_eq!(reasons(&weighed(&page, &trust)), []);
+        }
+    });
+}
+
+#[test]
+fn a_period_that_begins_in_a_repeated_hour_has_its_days() {
+    deep(|| {
+        // On 3 February at 00:30, clocks go back to the day before.
+        let plan = Tariff {
+            time_zone_rule: Some("GMT0BST,M10.5.0,J34/0:30".to_owned()),
+            ..plan(Fraud::None)
+        };
+        let (authority, mut hosting) = (Authority::of("p256"), Hosting::with_plans([plan]));
+        open(&mut hosting);
+        let (_, stamps) = authority.issue(&mut hosting, day(3) + 3 * HOUR / 4);
+        hosting.issue(day(6));
+        let bill = authority.judge(&hosting, 2, &stamps);
+        let text = &bill.verdict.reasons[0].text;
+        assert!(
+            text.contains("NO TIME STAMP from within seven days: 2027-02-0"),
+            "{text}"
+        );
+    });
+}
+
+#[test]
+fn private_stamps_replace_no_public_ones() {
+    deep(|| {
+        let (authority, mut hosting) = (Authority::of("p256"), Hosting::with_plans([plan(Fraud::None)]));
+        open(&mut hosting);
+        let mut file = CustomerFile::open(&authority.path("customers.db")).unwrap();
+        for number in 2..6 {
+            hosting.wait_until(day(number) + HOUR);
+            let Stamp { leaf, token } = authority.stamp_until(&hosting, hosting.now);
+            let facts = TokenFacts {
+                time: number,
+                is_daily: true,
+                is_public: number < 4,
+            };
+            file.add_stamp(&token, facts, [("a", &leaf)]).unwrap();
+        }
+        let kept = file.stamps("a", day(1)..day(6)).unwrap();
+        assert_eq!(
+            Vec::from_iter(kept.iter().map(|(facts, _)| facts.time)),
+            [2, 3, 4, 5]
+        );
+    });
+}
+
+#[test]
 fn late_events_a_shrinking_allowance_and_corrections_are_stamped_in_time() {
     deep(|| {
         let (authority, mut hosting) = (
@@ -362,6 +438,21 @@ fn late_events_a_shrinking_allowance_and_corrections_are_stamped_in_time() {
             "it continues provider/a/1, and CORRECTS it: Run time by 2.00 EUR"
         );
 
+        // One statement replaces both. Its corrected day has a stamp too.
+        for statement in [2, 1] {
+            hosting
+                .say("provider", TariffAction::Cancel { statement })
+                .unwrap();
+        }
+        let (_, all) = authority.issue(&mut hosting, day(27));
+        let third = authority.judge(&hosting, 3, &all);
+        assert_eq!(third.vouchers.unstamped, None);
+        let replaced = third
+            .summary()
+            .into_iter()
+            .filter(|(label, _)| *label == "replaces");
+        assert_eq!(replaced.count(), 2);
+
         // A rebuilt ledger has the first bill lack a day's job, and the second bill it again as a correction.
         let mut hosting = hosting.rebuilt([plan(Fraud::None)]);
         open(&mut hosting);
@@ -369,7 +460,7 @@ fn late_events_a_shrinking_allowance_and_corrections_are_stamped_in_time() {
         hosting.submit(Host::First, &life("late", day(12), day(12) + 3 * HOUR));
         hosting.issue(day(16));
         let mut forged = authority.judge(&hosting, 2, &stamps);
-        assert_eq!(forged.vouchers.unstamped.as_deref(), Some("3.00"));
+        assert_eq!(forged.vouchers.unstamped.as_deref(), Some("3.75"));
         forged.follow(&first).unwrap();
         assert_eq!(reasons(&forged)[0], ReasonKind::Rewritten);
     });

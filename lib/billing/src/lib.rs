@@ -61,7 +61,7 @@ pub use money::{Exact, decimals_of, exact, fixed, parse as parse_exact, round, s
 pub use pricing::billed_runs::{BilledRuns, Fate, Unbilled};
 pub use pricing::cost::{ContainerCost, Cost};
 pub use pricing::coverage::Coverage;
-pub use pricing::daily::{DailyAmounts, STAMP_REACH, StampedDifference};
+pub use pricing::daily::{BilledDays, DailyAmounts, STAMP_DRIFT, STAMP_REACH, StampedDifference};
 pub use pricing::evidence::{Evidence, Recordings};
 pub use pricing::findings::Findings;
 pub use pricing::journal::{Dates, Sums};

@@ -42,3 +42,4 @@ pub use import::Row;
 pub use outbox::{Channel, Delivery, Notice};
 pub use preferences::Preferences;
 pub use requests::Attempt;
+pub use stamps::TokenFacts;

@@ -24,8 +24,10 @@ CREATE TABLE IF NOT EXISTS outbox (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS outbox_by_due ON outbox (due) WHERE due IS NOT NULL;
 
--- A token `is_daily` if it stamps all accounts. A leaf is an account's part, in Borsh, for the days from `since` to `until`.
-CREATE TABLE IF NOT EXISTS tokens (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, is_daily INTEGER NOT NULL, token BLOB NOT NULL) STRICT;
+-- A leaf is an account's part, in Borsh, for the days from `since` to `until`.
+CREATE TABLE IF NOT EXISTS tokens (
+    id INTEGER PRIMARY KEY, time INTEGER NOT NULL, is_daily INTEGER NOT NULL, is_public INTEGER NOT NULL, token BLOB NOT NULL
+) STRICT;
 CREATE TABLE IF NOT EXISTS leaves (
     handle TEXT NOT NULL, token INTEGER NOT NULL, since INTEGER NOT NULL, until INTEGER NOT NULL, leaf BLOB NOT NULL,
     PRIMARY KEY (handle, token)

@@ -5,6 +5,17 @@ use e2l_billing::{Leaf, Stamp};
 use rusqlite::Row;
 use std::ops::Range;
 
+/// What is stored beside a token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TokenFacts {
+    /// Its time, in nanoseconds since the Unix epoch.
+    pub time: i64,
+    /// Whether it stamps all accounts.
+    pub is_daily: bool,
+    /// Whether a public root certifies its authority, so that it counts for every reader.
+    pub is_public: bool,
+}
+
 fn leaf(row: &Row<'_>, column: usize) -> rusqlite::Result<Leaf> {
     let bytes = row.get_ref(column)?;
     borsh::from_slice(bytes.as_blob()?)
@@ -12,27 +23,31 @@ fn leaf(row: &Row<'_>, column: usize) -> rusqlite::Result<Leaf> {
 }
 
 impl CustomerFile {
-    /// Stores a token with its time and its leaves, each with its account's handle. Drops the leaves that these make
-    /// redundant, so that an account keeps about one a week.
+    /// Stores a token with its leaves, each with its account's handle. Drops the leaves that these make
+    /// redundant, so that an account keeps about one a week. Public and private tokens never replace each other.
     pub fn add_stamp<'a>(
         &mut self,
-        (token, time): (&[u8], i64),
-        is_daily: bool,
+        token: &[u8],
+        facts: TokenFacts,
         leaves: impl IntoIterator<Item = (&'a str, &'a Leaf)>,
     ) -> Result<(), FileError> {
         self.write(|connection| {
             let transaction = connection.transaction()?;
             transaction.execute(
-                "INSERT INTO tokens VALUES (NULL, ?1, ?2, ?3)",
-                (time, is_daily, token),
+                "INSERT INTO tokens VALUES (NULL, ?1, ?2, ?3, ?4)",
+                (facts.time, facts.is_daily, facts.is_public, token),
             )?;
             let id = transaction.last_insert_rowid();
-            let mut newest = transaction
-                .prepare("SELECT token, leaf FROM leaves WHERE handle = ?1 ORDER BY token DESC LIMIT 2")?;
+            let mut newest = transaction.prepare(
+                "SELECT id, leaf FROM leaves JOIN tokens ON id = leaves.token
+                 WHERE handle = ?1 AND is_public = ?2 ORDER BY leaves.token DESC LIMIT 2",
+            )?;
             let mut delete = transaction.prepare("DELETE FROM leaves WHERE handle = ?1 AND token = ?2")?;
             let mut insert = transaction.prepare("INSERT INTO leaves VALUES (?1, ?2, ?3, ?4, ?5)")?;
             for (handle, new) in leaves {
-                let known = newest.query_map([handle], |row| Ok((row.get::<_, i64>(0)?, leaf(row, 1)?)))?;
+                let known = newest.query_map((handle, facts.is_public), |row| {
+                    Ok((row.get::<_, i64>(0)?, leaf(row, 1)?))
+                })?;
                 if let [(token, last), (_, earlier)] = &known.collect::<Result<Vec<_>, _>>()?[..]
                     && last.amounts.is_redundant(&earlier.amounts, &new.amounts)
                 {
@@ -46,13 +61,18 @@ impl CustomerFile {
         })
     }
 
-    /// Returns an account's stamps that can concern a statement's period, each with its time, the oldest first.
-    pub fn stamps(&self, handle: &str, period: Range<i64>) -> Result<Vec<(i64, Stamp)>, FileError> {
-        let query = "SELECT time, leaf, tokens.token FROM leaves JOIN tokens ON id = leaves.token
+    /// Returns an account's stamps that can concern a statement's period, the oldest first.
+    pub fn stamps(&self, handle: &str, period: Range<i64>) -> Result<Vec<(TokenFacts, Stamp)>, FileError> {
+        let query = "SELECT leaf, tokens.token, time, is_daily, is_public FROM leaves JOIN tokens ON id = leaves.token
                      WHERE handle = ?1 AND until >= ?2 AND since < ?3 ORDER BY id";
         self.rows(query, (handle, period.start, period.end), |row| {
-            let (leaf, token) = (leaf(row, 1)?, row.get(2)?);
-            Ok((row.get(0)?, Stamp { leaf, token }))
+            let (leaf, token) = (leaf(row, 0)?, row.get(1)?);
+            let facts = TokenFacts {
+                time: row.get(2)?,
+                is_daily: row.get(3)?,
+                is_public: row.get(4)?,
+            };
+            Ok((facts, Stamp { leaf, token }))
         })
     }
 

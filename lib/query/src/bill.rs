@@ -7,7 +7,7 @@ use crate::verdict::{ReasonKind, Verdict};
 use crate::vouching::Vouchers;
 use e2l_billing::contract::Message;
 use e2l_billing::{
-    Comparison, DailyAmounts, Draft, Pricing, Record, Stamp, Statement, StatementFile, TariffMessage,
+    BilledDays, Comparison, Draft, Pricing, Record, Stamp, Statement, StatementFile, TariffMessage,
     TariffName, Until, is_saved_by_browser, page_difference, reconcile,
 };
 use e2l_ledger::Certificate;
@@ -35,11 +35,13 @@ pub struct VerifiedBill {
     pub agreements: Vec<(TariffMessage, Certificate)>,
     /// How the attached bill of another system differs from the statement; `None` if no bill is attached.
     pub comparison: Option<Comparison>,
+    /// The name of an account's buyer.
+    pub(crate) buyer: Option<String>,
     pub(crate) record: Record,
     pub(crate) anchor: Arc<Anchor>,
     pub(crate) answers: Answers,
     /// The file's time stamps, if it has any, with the amounts that they must vouch for.
-    pub(crate) stamps: Option<(Vec<Stamp>, DailyAmounts)>,
+    pub(crate) stamps: Option<(Vec<Stamp>, BilledDays)>,
 }
 
 /// Why a statement file or a bill fails verification.
@@ -67,6 +69,9 @@ pub enum InvalidBill {
     /// The bill has a browser's markup, so its page cannot be compared.
     #[error("a browser has saved it again, and that changes its page: check the file as it was sent")]
     SavedByBrowser,
+    /// The reader's fingerprint is not the bill's.
+    #[error("it is from another network than your fingerprint, unless you have copied that wrongly")]
+    OtherNetwork,
     /// Any other failure, with its description.
     #[error("{0}")]
     Unproven(String),
@@ -86,14 +91,14 @@ impl<S: Source> Reader<'_, RecordingSource<S>> {
     ///
     /// # Errors
     /// The proofs are too large for a file, or no peer proves an agreement.
-    pub async fn file(&self, checked: &CheckedStatement) -> QueryResult<StatementFile, S> {
+    pub async fn file(&self, record: &Record, statement: &Statement) -> QueryResult<StatementFile, S> {
         let mut receipts = Vec::new();
-        for agreement in checked.record.agreements(checked.statement.number) {
+        for agreement in record.agreements(statement.number) {
             receipts.push(self.verifier.receipt(&agreement.transaction).await?.0);
         }
         let anchor = self.verifier.anchor();
         let answers = self.verifier.source().answers(anchor);
-        StatementFile::new(checked.statement.clone(), &anchor.genesis(), &answers, &receipts).map_err(|bytes| QueryError::Tariff {
+        StatementFile::new(statement.clone(), &anchor.genesis(), &answers, &receipts).map_err(|bytes| QueryError::Tariff {
             what: format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
             next: "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`".to_owned(),
         })
@@ -191,6 +196,11 @@ pub async fn verify_bill(
         block,
         agreements,
         comparison,
+        buyer: file
+            .buyer
+            .as_ref()
+            .map(|buyer| buyer.value.name.clone())
+            .filter(|name| !name.is_empty()),
         record,
         anchor,
         answers,
@@ -209,7 +219,7 @@ impl Reader<'_, Answers> {
         record: &Record,
         file: &StatementFile,
         height: u64,
-    ) -> Result<(Verdict, Option<Comparison>, Option<DailyAmounts>), InvalidBill> {
+    ) -> Result<(Verdict, Option<Comparison>, Option<BilledDays>), InvalidBill> {
         let (shown, fetcher) = (&file.statement, self.fetcher(&record.name));
         let evidence = match record.issued(shown.number) {
             Some(_) => fetcher.issued(record, shown.number).await,
@@ -244,7 +254,7 @@ impl Reader<'_, Answers> {
             file.bill
                 .as_ref()
                 .map(|bill| reconcile(shown, &pricing.runs(), bill)),
-            is_stamped.then(|| pricing.daily_amounts()),
+            is_stamped.then(|| pricing.billed_days(shown)),
         ))
     }
 }

@@ -310,7 +310,7 @@ fn add_missing_consent(verdict: &mut Verdict, record: &Record, statement: &State
     } = statement;
     if record.is_account() {
         let text = format!(
-            "its amounts follow from the record, but only {issuer} vouches for that: the account {customer} has no keys"
+            "its amounts follow from the record, but only {issuer} vouches for that here: time stamps count when its file is verified"
         );
         verdict.add(ReasonKind::IssuerOnly, [text]);
     } else if issuer == customer {

@@ -24,7 +24,7 @@ impl VerifiedBill {
         // Either file may have been written last.
         let changed = || {
             let mut orders = [(&*self, earlier), (earlier, &*self)].into_iter();
-            orders.find_map(|(one, other)| one.answers.changed_log(&other.answers.seen()))
+            orders.find_map(|(one, other)| one.answers.changed_log(&other.answers.seen(Default::default())))
         };
         let fault = if own.network != other.network {
             Some(format!("it is from ANOTHER NETWORK than {name}"))

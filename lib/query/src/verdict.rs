@@ -126,10 +126,10 @@ impl ReasonKind {
                 "compare it with your own records, or ask its issuer for time stamps or for independent peers"
             }
             Self::Unstamped | Self::Lowered => {
-                "compare those days with your own records, or ask its issuer why"
+                "compare those days with your own records, and pay if they are right"
             }
             Self::UnknownNetwork => {
-                "give the fingerprint that you got when you signed up, or your previous bill"
+                "give the fingerprint that you got when you signed up, or an earlier bill that you have checked"
             }
             Self::SelfBilled | Self::OtherCustomer => "pay only under a tariff that you have agreed to",
             Self::OldRules => "ask its issuer to upgrade, to cancel it and to issue it again",

@@ -2,11 +2,12 @@
 
 use crate::bill::VerifiedBill;
 use crate::verdict::ReasonKind;
-use e2l_billing::{DailyAmounts, Stamp, StampedDifference};
+use e2l_billing::{BilledDays, Stamp};
 use e2l_ledger::{Digest, Domain};
 use e2l_timestamp::{Error, Roots, Token};
 use serde::Serialize;
 use std::collections::BTreeSet;
+use std::iter::once;
 
 /// What the reader of a bill trusts.
 #[derive(Debug, Clone, Default)]
@@ -15,7 +16,9 @@ pub struct Trust {
     pub roots: Roots,
     /// The actors that it knows not to be the issuer's own.
     pub independent: Vec<String>,
-    /// Whether it knows the network: by its genesis, its fingerprint, or an earlier bill.
+    /// Whether it has its own copy of the genesis, and so knows the network and its actors.
+    pub has_genesis: bool,
+    /// Whether it knows the network by its fingerprint, or by an earlier bill.
     pub knows_network: bool,
 }
 
@@ -26,7 +29,7 @@ pub struct Vouchers {
     pub actors: BTreeSet<String>,
     /// The authorities whose time stamps count.
     pub authorities: BTreeSet<String>,
-    /// The amount before tax that those authorities do not vouch for.
+    /// The amount that those authorities do not vouch for.
     pub unstamped: Option<String>,
 }
 
@@ -42,10 +45,16 @@ pub fn parse_fingerprint(text: &str) -> Result<Digest, String> {
 }
 
 impl VerifiedBill {
-    /// Returns the name under which a reader remembers the network. It includes the seller, so that one provider that the
-    /// reader knows cannot bill in the name of another.
+    /// Returns the name under which a reader remembers the network. It includes seller and customer, so that a provider
+    /// that the reader knows can bill neither in the name of another, nor under a second account.
     pub fn sender_id(&self) -> Digest {
-        Domain::Value.hash_encoded(&(self.statement.network, &self.statement.issuer, self.seller()))
+        let statement = &self.statement;
+        Domain::Value.hash_encoded(&(
+            statement.network,
+            &statement.issuer,
+            self.seller(),
+            &statement.customer,
+        ))
     }
 
     /// Returns the seller's name, or else the issuer's.
@@ -57,34 +66,57 @@ impl VerifiedBill {
     /// Adjusts the verdict to what a reader trusts. Call it once.
     pub fn weigh(&mut self, trust: &Trust) {
         self.vouchers.actors = self.vouching_actors(trust);
-        let stamps = self.stamps.take().filter(|_| self.vouchers.actors.is_empty());
-        if let Some((stamps, amounts)) = stamps {
-            self.weigh_stamps(&stamps, &amounts, &trust.roots);
-        }
-        if !self.vouchers.actors.is_empty() || !self.vouchers.authorities.is_empty() {
+        let (seller, is_account) = (self.seller().to_owned(), self.record.is_account());
+        if is_account {
             self.verdict
                 .reasons
                 .retain(|reason| reason.code != ReasonKind::IssuerOnly);
         }
+        if self.vouchers.actors.is_empty() {
+            let faults = self
+                .stamps
+                .take()
+                .map(|(stamps, billed)| self.weigh_stamps(&stamps, &billed, &trust.roots));
+            let faults = faults
+                .into_iter()
+                .flatten()
+                .map(|why| format!("a time stamp does not count: {why}"));
+            let alone = format!("its amounts follow from the record, but only {seller} vouches for that");
+            match &self.vouchers {
+                Vouchers {
+                    unstamped: Some(_), ..
+                } => self.verdict.add(ReasonKind::Unstamped, faults),
+                Vouchers { authorities, .. } if !authorities.is_empty() => {}
+                _ if is_account => self
+                    .verdict
+                    .add(ReasonKind::IssuerOnly, once(alone).chain(faults)),
+                _ if trust.has_genesis || self.is_issuer_only() => {}
+                _ => {
+                    let text = format!("{alone}, unless you add your own genesis or name independent actors");
+                    self.verdict.add(ReasonKind::IssuerOnly, [text]);
+                }
+            }
+        }
         let text = format!(
-            "its network is NEW to you, and anybody can found one in the name of {}",
-            self.seller()
+            "its network or account is NEW to you, and anybody can found one in the name of {seller}"
         );
+        let is_known = trust.has_genesis || trust.knows_network;
         self.verdict
-            .add(ReasonKind::UnknownNetwork, (!trust.knows_network).then_some(text));
+            .add(ReasonKind::UnknownNetwork, (!is_known).then_some(text));
+    }
+
+    fn is_issuer_only(&self) -> bool {
+        self.verdict
+            .reasons
+            .iter()
+            .any(|reason| reason.code == ReasonKind::IssuerOnly)
     }
 
     fn vouching_actors(&self, trust: &Trust) -> BTreeSet<String> {
-        let issuer = &self.statement.issuer;
-        if !self.record.is_account() {
-            let is_alone = self
-                .verdict
-                .reasons
-                .iter()
-                .any(|reason| reason.code == ReasonKind::IssuerOnly);
-            let signers = self.block.endorsed_by.iter();
+        let (issuer, signers) = (&self.statement.issuer, self.block.endorsed_by.iter());
+        if trust.has_genesis && !self.record.is_account() {
             return signers
-                .filter(|actor| !is_alone && *actor != issuer)
+                .filter(|actor| !self.is_issuer_only() && *actor != issuer)
                 .cloned()
                 .collect();
         }
@@ -98,18 +130,18 @@ impl VerifiedBill {
         });
         // The file of an owner that was handed over may leave out entries, whoever has signed the others.
         let counts = is_always_needed && !self.record.shares_an_owner();
-        let signers = self.block.endorsed_by.iter();
         signers
             .filter(|actor| counts && is_named(actor))
             .cloned()
             .collect()
     }
 
-    fn weigh_stamps(&mut self, stamps: &[Stamp], amounts: &DailyAmounts, roots: &Roots) {
+    /// Returns why some of the stamps do not count.
+    fn weigh_stamps(&mut self, stamps: &[Stamp], billed: &BilledDays, roots: &Roots) -> BTreeSet<String> {
         let (mut stamped, mut faults) = (Vec::new(), BTreeSet::new());
         for Stamp { leaf, token } in stamps {
             let token = Token::verify(token, leaf.root().as_bytes());
-            let token = token.and_then(|token| match amounts.is_like(&leaf.amounts) {
+            let token = token.and_then(|token| match billed.amounts.is_like(&leaf.amounts) {
                 true => token.check_chain(roots).map(|()| token),
                 false => Err(Error::OtherMessage),
             });
@@ -118,73 +150,73 @@ impl VerifiedBill {
                     stamped.push((token.time_nano(), &leaf.amounts));
                     self.vouchers.authorities.insert(token.authority);
                 }
+                Err(why @ Error::Untrusted(_)) => {
+                    faults.insert(format!("{why}. If you trust it, add its root certificate"));
+                }
                 Err(why) => drop(faults.insert(why.to_string())),
             }
         }
-        let faults = faults
-            .iter()
-            .map(|why| format!("a time stamp does not count: {why}"));
-        if stamped.is_empty() {
-            return self.verdict.add(ReasonKind::IssuerOnly, faults);
+        if !stamped.is_empty() {
+            let (difference, currency) = (billed.beyond(&stamped), &self.statement.currency);
+            self.verdict
+                .add(ReasonKind::Unstamped, difference.in_words(&self.statement));
+            let lowered = difference.lowered.map(|amount| {
+                format!(
+                    "its time stamps have {amount} {currency} more than it bills: its days were lowered later"
+                )
+            });
+            self.verdict.add(ReasonKind::Lowered, lowered);
+            self.verdict.waive(|kind| kind == ReasonKind::Lowered);
+            self.vouchers.unstamped = difference.unstamped;
         }
-        let (statement, currency) = (&self.statement, &self.statement.currency);
-        let StampedDifference {
-            unstamped,
-            days,
-            lowered,
-        } = amounts.beyond(statement, &stamped);
-        if let Some(amount) = &unstamped {
-            let text = format!("{amount} {currency} before tax have NO TIME STAMP from within seven days");
-            let days = (!days.is_empty()).then(|| format!(": {}", statement.days_in_words(&days)));
-            self.verdict.add(
-                ReasonKind::Unstamped,
-                [text + &days.unwrap_or_default()].into_iter().chain(faults),
-            );
-        }
-        let lowered = lowered.map(|amount| {
-            format!(
-                "its time stamps have {amount} {currency} more than it bills: its days were lowered later"
-            )
-        });
-        self.verdict.add(ReasonKind::Lowered, lowered);
-        self.verdict.waive(|kind| kind == ReasonKind::Lowered);
-        self.vouchers.unstamped = unstamped;
+        faults
     }
 
     /// Returns what a bookkeeper needs besides the verdict, as labelled lines.
     pub fn summary(&self) -> Vec<(&'static str, String)> {
-        let (
-            statement,
-            Vouchers {
-                actors,
-                authorities,
-                unstamped,
-            },
-        ) = (&self.statement, &self.vouchers);
-        let list = |names: &BTreeSet<String>| Vec::from_iter(names.iter().map(String::as_str)).join(", ");
+        let (statement, vouchers) = (&self.statement, &self.vouchers);
+        let (total, currency, seller) = (&statement.total, &statement.currency, self.seller());
         let amount = format!(
-            "{} {}, from {}, for {}",
-            statement.total,
-            statement.currency,
-            self.seller(),
+            "{total} {currency}, from {seller}, for {}",
             statement.period_in_words()
         );
-        let vouching = match (actors.is_empty(), authorities.is_empty()) {
-            (false, _) => format!("{}, by signing the record", list(actors)),
+        let buyer = self
+            .buyer
+            .as_ref()
+            .map(|name| format!(" ({name})"))
+            .unwrap_or_default();
+        let customer = format!("{}{buyer}: check that this is you", statement.customer);
+        let list = |names: &BTreeSet<String>| Vec::from_iter(names.iter().map(String::as_str)).join(", ");
+        let vouching = match (vouchers.actors.is_empty(), vouchers.authorities.is_empty()) {
+            (false, _) => format!("{}, by signing the record", list(&vouchers.actors)),
             (true, false) => format!(
-                "{}, by time stamps: {} was raised more than seven days after its day",
-                list(authorities),
-                unstamped.as_ref().map_or("nothing", |_| "no other amount")
+                "{}, by time stamps: {} was fixed within seven days of each day",
+                list(&vouchers.authorities),
+                vouchers.unstamped.as_ref().map_or("the amount", |_| "the rest")
             ),
-            (true, true) => format!("nobody but {}", self.seller()),
+            (true, true) => format!("nobody but {seller}"),
         };
-        let unshown = "that the hosts have reported the truth, that the taxes are right, or that it was not cancelled, corrected or paid later";
-        let mut lines = vec![("amount", amount), ("vouching", vouching)];
+        let mut lines = vec![("amount", amount), ("customer", customer), ("vouching", vouching)];
+        lines.extend(self.replaced().map(|text| ("replaces", text)));
         lines.extend(self.continuity.clone().map(|text| ("earlier", text)));
+        let unshown = "whether the hosts have reported the truth, whether the tax rates are right, and whether it was cancelled, corrected or paid later";
         lines.extend([
             ("not shown", unshown.to_owned()),
             ("fingerprint", statement.network.to_string()),
         ]);
         lines
+    }
+
+    /// Names the cancelled statements since the last valid one.
+    fn replaced(&self) -> impl Iterator<Item = String> {
+        let (record, number) = (&self.record, self.statement.number);
+        let cancelled = record.valid_before(number).next_back().unwrap_or(0) + 1..number;
+        cancelled.filter_map(move |number| {
+            let total = &record.issued(number)?.0.total;
+            Some(format!(
+                "{}/{number}, which is CANCELLED: if you have paid its {total}, deduct that",
+                record.name
+            ))
+        })
     }
 }

@@ -46,6 +46,9 @@ mod tests {
     fn the_public_roots_only_grow() {
         let keys = Roots::default().0.into_iter().take(9);
         let keys = Vec::from_iter(keys.flat_map(|root| root.subject_public_key_info.to_vec()));
-        assert_eq!(Hash::Sha256.digest(&keys)[..8], [35, 132, 14, 120, 120, 163, 67, 150]);
+        assert_eq!(
+            Hash::Sha256.digest(&keys)[..8],
+            [35, 132, 14, 120, 120, 163, 67, 150]
+        );
     }
 }

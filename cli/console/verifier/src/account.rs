@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use std::error::Error;
 use std::sync::Arc;
 
-/// Returns the `answer` that follows from the proofs, with their `height`, `network` and `logs`, and the name of a log that
-/// has `changed` since the page has `seen` such logs. Otherwise returns why that has `failed`.
+/// Returns the `answer` that follows from the proofs, with their `height`, `network`, the `logs` that the page has now
+/// `seen`, and the name of one that has `changed`. Otherwise returns why that has `failed`.
 pub fn check(question: &str, proofs: &str, genesis: &str, seen: &str) -> Value {
     answer(question, proofs, genesis, seen).unwrap_or_else(|why| json!({ "failed": why.to_string() }))
 }
@@ -20,8 +20,9 @@ fn answer(question: &str, proofs: &str, genesis: &str, seen: &str) -> Result<Val
         serde_json::from_str::<AccountQuestion>(question)?,
     );
     let (answer, height, answers) = futures::executor::block_on(question.verify(proofs, Arc::new(anchor)))?;
-    let changed = answers.changed_log(&serde_json::from_str(seen)?);
+    let seen = serde_json::from_str(seen)?;
+    let changed = answers.changed_log(&seen);
     Ok(
-        json!({ "answer": answer, "height": height, "network": network, "logs": answers.seen(), "changed": changed }),
+        json!({ "answer": answer, "height": height, "network": network, "logs": answers.seen(seen), "changed": changed }),
     )
 }

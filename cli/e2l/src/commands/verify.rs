@@ -79,7 +79,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
             (format, &global.allow),
         );
     }
-    let anchor = anchor.ok_or_else(no_genesis)?;
+    let anchor = anchor.ok_or_else(|| no_genesis(&format!("{} is no bill", args.file.display())))?;
     if args.bill != BillArgs::default() {
         return Err(CliError::usage(
             format!("{} is no bill", args.file.display()),
@@ -118,10 +118,10 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
     Ok(())
 }
 
-/// Returns the error for a file that cannot be checked without the reader's genesis.
-pub fn no_genesis() -> CliError {
+/// Returns the error for a file that cannot be checked without the reader's genesis, and says `why`.
+pub fn no_genesis(why: &str) -> CliError {
     CliError::usage(
-        "no genesis is named, and the file carries none",
+        format!("{why}, and no genesis is named"),
         "name your own copy with --genesis FILE, or your profile with --profile FILE",
     )
 }

@@ -1,4 +1,4 @@
-//! The networks whose fingerprint the user has confirmed: one file for each network and seller.
+//! The networks whose fingerprint the user has confirmed: one file for each network, seller and customer.
 
 use super::replace::replace_file;
 use super::user_dir::user_dir;
@@ -22,6 +22,11 @@ pub fn contains(bill: &VerifiedBill) -> bool {
 pub fn add(bill: &VerifiedBill) -> CliResult<()> {
     let directory = directory().ok_or_else(|| CliError::usage("there is no home directory", "set HOME"))?;
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
-    let text = format!("{} {}\n", bill.statement.network, bill.seller());
+    let text = format!(
+        "{} {} {}\n",
+        bill.statement.network,
+        bill.statement.customer,
+        bill.seller()
+    );
     replace_file(&directory.join(bill.sender_id().to_string()), text.as_bytes())
 }

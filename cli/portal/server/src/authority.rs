@@ -2,8 +2,9 @@
 
 use crate::http_client::{http_client, with_causes};
 use axum::http::{Request, Uri};
+use e2l_billing::STAMP_DRIFT;
 use e2l_reader::rfc3339;
-use e2l_timestamp::{Token, request, token_of};
+use e2l_timestamp::{Error as TokenError, Token, request, token_of};
 use http_body_util::{BodyExt, Full, Limited};
 use std::error::Error;
 use std::fmt;
@@ -13,8 +14,6 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The largest response, in bytes. A usual one has 6,000.
 const MAX_RESPONSE: usize = 64 << 10;
-/// How far a token's time may be from this machine's, in nanoseconds.
-const MAX_DRIFT: u64 = 3_600_000_000_000;
 
 /// A time-stamping authority's address. Plain HTTP is safe: it gets only a hash, and signs its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,9 +60,12 @@ impl Authority {
             return Err(format!("it answers {}", response.status()).into());
         }
         let body = Limited::new(response.into_body(), MAX_RESPONSE).collect().await?;
-        let bytes = token_of(&body.to_bytes())?;
+        let bytes = token_of(&body.to_bytes()).map_err(|error| match error {
+            TokenError::Malformed(_) => "its answer is no time stamp".to_owned(),
+            error => error.to_string(),
+        })?;
         let token = Token::verify(&bytes, message)?;
-        match token.time_nano().abs_diff(now) <= MAX_DRIFT {
+        match token.time_nano().abs_diff(now) <= STAMP_DRIFT.unsigned_abs() {
             true => Ok((bytes, token)),
             false => Err(format!(
                 "its time, {:.19} UTC, is not this machine's",

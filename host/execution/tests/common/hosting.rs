@@ -463,14 +463,14 @@ impl Hosting {
         let record = block_on(reader(&verifier).fetcher(&self.subject).record()).unwrap();
         let draft = Draft::new(&record, Until::Moment(until), Vec::new());
         let checked = block_on(reader(&verifier).draft(record, &draft)).unwrap();
-        block_on(reader(&verifier).file(&checked)).unwrap()
+        block_on(reader(&verifier).file(&checked.record, &checked.statement)).unwrap()
     }
 
     /// The bill of an issued statement: its file, and its page.
     pub fn bill(&self, number: u32) -> (StatementFile, String) {
         let verifier = self.verifier(RecordingSource::new(self));
         let checked = block_on(reader(&verifier).check(&self.subject, number)).unwrap();
-        let file = block_on(reader(&verifier).file(&checked)).unwrap();
+        let file = block_on(reader(&verifier).file(&checked.record, &checked.statement)).unwrap();
         let page = checked.to_html(&file);
         (file, page)
     }

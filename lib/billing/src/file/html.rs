@@ -13,10 +13,12 @@ pub fn data_of(html: &str) -> Option<String> {
 }
 
 /// Writes a bill: its visible `page`, followed by the `json` of its statement file in lines of up to `width` bytes.
-pub fn write(page: &str, json: &str, width: usize) -> String {
+pub fn write(page: &str, mut json: String, width: usize) -> String {
     // `<` and `&` occur only within JSON strings, where these escapes do not change the value.
-    let json = json.replace('<', "\\u003c").replace('&', "\\u0026");
+    json = json.replace('<', "\\u003c");
+    json = json.replace('&', "\\u0026");
     let (mut bill, mut rest) = (format!("{page}{}", DATA.0), json.as_str());
+    bill.reserve_exact(rest.len() + rest.len() / 100 + 100);
     while rest.len() > width {
         let line = &rest[..rest.floor_char_boundary(width)];
         // Mail programs and editors drop spaces at the end of a line.
@@ -70,7 +72,7 @@ mod tests {
     fn data_survives_being_cut_into_lines() {
         let json = r#"{"name":"Müller  und Söhne 株式会社"}"#;
         for width in 4..50 {
-            let bill = write("", json, width);
+            let bill = write("", json.to_owned(), width);
             let mailed = Vec::from_iter(bill.lines().map(str::trim_end)).join("\r\n");
             assert_eq!(data_of(&mailed).unwrap(), json);
             assert!(

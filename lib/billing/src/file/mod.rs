@@ -175,7 +175,7 @@ impl StatementFile {
             _ => (bill::page(self, record, revised_total), html::MAIL_WIDTH),
         };
         // Serialising strings, numbers and lists cannot fail.
-        html::write(&page, &serde_json::to_string(self).unwrap_or_default(), width)
+        html::write(&page, serde_json::to_string(self).unwrap_or_default(), width)
     }
 
     /// Decodes the receipts of the customer's agreements; `None` if one is malformed.

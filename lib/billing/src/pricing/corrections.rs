@@ -78,8 +78,8 @@ pub struct Corrections {
     pub added: BilledTime,
     /// The periods in which the corrections bill more of some containers, ascending.
     pub raised: Vec<RaisedPeriod>,
-    /// The days of the periods with a positive correction, each with the change of its amount.
-    pub days: Vec<(Interval, Exact)>,
+    /// The days of the periods with a positive correction, each with its amount before and now.
+    pub days: Vec<(Interval, [Exact; 2])>,
 }
 
 impl Corrections {
@@ -152,7 +152,7 @@ impl Corrections {
             let [old, new] = books.each_ref().map(|book| by_day(&scopes, book, i64::MIN));
             let days = old.into_iter().zip(new);
             self.days
-                .extend(days.map(|((day, before), (_, now))| (day, now - before)));
+                .extend(days.map(|((day, before), (_, now))| (day, [before, now])));
         }
         if let Some(all) = &period.with_late_blocks {
             let runs = [&books[1], &all.book()].map(|book| parts(&scopes, book));

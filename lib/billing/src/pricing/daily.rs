@@ -2,6 +2,7 @@
 
 use super::lines::days::by_day;
 use super::statement::Pricing;
+use super::taxes::gross;
 use crate::money::{Exact, exact, fixed, number, round, whole};
 use crate::statement::Statement;
 use billing_terms::Rounding;
@@ -12,12 +13,14 @@ use std::collections::BTreeMap;
 
 /// A stamp vouches for the days that have ended at most this long before it, in nanoseconds. No tariff changes that.
 pub const STAMP_REACH: i64 = 7 * DAY;
+/// How far an authority's clock may be from the issuer's, in nanoseconds.
+pub const STAMP_DRIFT: i64 = DAY / 24;
 /// The decimals of a day's amount.
 const DECIMALS: u8 = 9;
 /// How many of its last digit's units a statement may gain by rounding without a stamp.
 const FREE_ROUNDING: u8 = 10;
 
-/// Positive amounts before tax, by the start and the end of their day.
+/// Positive amounts with taxes, by the start and the end of their day.
 type Days = BTreeMap<(i64, i64), String>;
 
 /// The amounts of a statement's days.
@@ -30,13 +33,13 @@ pub struct DailyAmounts {
     decimals: u8,
     /// The start of the statement's period.
     since: i64,
-    /// What its lines bill.
+    /// What its lines bill. A stamp also has the whole amounts of corrected days, in case their statement is replaced.
     lines: Days,
     /// What its corrections add to the days of earlier periods.
     corrections: Days,
 }
 
-/// How a statement differs from its stamps. Amounts are before tax, and `None` if they are 0.
+/// How a statement differs from its stamps. Amounts include taxes, and are `None` if they are 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StampedDifference {
     /// What it bills beyond them.
@@ -47,25 +50,70 @@ pub struct StampedDifference {
     pub lowered: Option<String>,
 }
 
+impl StampedDifference {
+    /// Says what no stamp vouches for, if there is anything.
+    pub fn in_words(&self, statement: &Statement) -> Option<String> {
+        let text = format!(
+            "{} {} of it have NO TIME STAMP",
+            self.unstamped.as_ref()?,
+            statement.currency
+        );
+        Some(match self.days.is_empty() {
+            true => format!("{text}: rounding has added them"),
+            false => format!(
+                "{text} from within seven days: {}",
+                statement.days_in_words(&self.days)
+            ),
+        })
+    }
+}
+
+/// The amounts of all of a statement's days, to be compared with stamps.
+#[derive(Debug, Clone)]
+pub struct BilledDays {
+    /// The amounts.
+    pub amounts: DailyAmounts,
+    /// What the total has besides its lines' days and its extras: corrections and rounding.
+    rest: Exact,
+}
+
+fn days(all: impl IntoIterator<Item = (Interval, Exact)>) -> Days {
+    let rounded = all
+        .into_iter()
+        .map(|(day, amount)| (day, round(&amount, DECIMALS, Rounding::HalfUp)));
+    let positive = rounded.filter(|(_, amount)| *amount > whole(0));
+    Days::from_iter(positive.map(|(day, amount)| ((day.from, day.to), exact(&amount))))
+}
+
+fn sum(days: &Days) -> Exact {
+    days.values().map(|amount| number(amount)).sum()
+}
+
 impl Pricing<'_> {
-    /// Returns the amounts of all days.
-    pub fn daily_amounts(&self) -> DailyAmounts {
-        self.amounts_after(i64::MIN)
+    /// Divides its `statement` among the days.
+    pub fn billed_days(&self, statement: &Statement) -> BilledDays {
+        let amounts = self.amounts_after(i64::MIN);
+        let extras = gross(number(&statement.added_sum()), &self.evidence.last_version.taxes);
+        let rest = number(&statement.total) - extras - sum(&amounts.lines);
+        BilledDays { amounts, rest }
     }
 
     /// Returns the [recent](DailyAmounts::recent) amounts, without computing the others.
     pub fn recent_amounts(&self, now: i64) -> DailyAmounts {
-        self.amounts_after(now - STAMP_REACH).recent(now)
+        let mut amounts = self.amounts_after(now - STAMP_REACH);
+        let raised = self
+            .evidence
+            .corrections
+            .days
+            .iter()
+            .filter(|(_, [old, new])| new > old);
+        amounts
+            .lines
+            .extend(days(raised.map(|(day, [_, new])| (*day, new.clone()))));
+        amounts.recent(now)
     }
 
     fn amounts_after(&self, moment: i64) -> DailyAmounts {
-        let days = |all: &[(Interval, Exact)]| {
-            let rounded = all
-                .iter()
-                .map(|(day, amount)| (day, round(amount, DECIMALS, Rounding::HalfUp)));
-            let positive = rounded.filter(|(_, amount)| *amount > whole(0));
-            Days::from_iter(positive.map(|(day, amount)| ((day.from, day.to), exact(&amount))))
-        };
         let evidence = self.evidence;
         DailyAmounts {
             network: evidence.network,
@@ -73,8 +121,14 @@ impl Pricing<'_> {
             currency: evidence.last_version.currency.clone(),
             decimals: self.decimals(),
             since: evidence.parameters.time.from,
-            lines: days(&by_day(&self.scopes, &self.book, moment)),
-            corrections: days(&evidence.corrections.days),
+            lines: days(by_day(&self.scopes, &self.book, moment)),
+            corrections: days(
+                evidence
+                    .corrections
+                    .days
+                    .iter()
+                    .map(|(day, [old, new])| (*day, new - old)),
+            ),
         }
     }
 }
@@ -121,32 +175,31 @@ impl DailyAmounts {
         (self.network, &self.account, &self.currency, self.decimals)
             == (other.network, &other.account, &other.currency, other.decimals)
     }
+}
 
-    /// Compares the amounts of all of a `statement`'s days with amounts that were stamped, each with its time.
-    pub fn beyond(&self, statement: &Statement, stamped: &[(i64, &Self)]) -> StampedDifference {
-        let stamped = Vec::from_iter(stamped.iter().filter(|(_, other)| self.is_like(other)));
+impl BilledDays {
+    /// Compares them with amounts that were stamped, each with its time.
+    pub fn beyond(&self, stamped: &[(i64, &DailyAmounts)]) -> StampedDifference {
+        let (own, rest) = (&self.amounts, &self.rest);
+        let stamped = Vec::from_iter(stamped.iter().filter(|(_, other)| own.is_like(other)));
         let lines = Excess::of(
-            &self.lines,
+            &own.lines,
             stamped.iter().map(|(time, other)| (*time, &other.lines)),
         );
-        let of_period = stamped.iter().filter(|(_, other)| other.since == self.since);
+        let of_period = stamped.iter().filter(|(_, other)| other.since == own.since);
         let mut corrections = Excess::of(
-            &self.corrections,
+            &own.corrections,
             of_period.map(|(time, other)| (*time, &other.corrections)),
         );
-        let charged = statement
-            .corrections
-            .iter()
-            .map(|one| number(&one.amount).max(whole(0)));
-        corrections.unstamped = corrections.unstamped.min(charged.sum());
-        let free = whole(FREE_ROUNDING) / whole(10).pow(self.decimals.into());
-        let rounding = (number(&statement.rounding) - free).max(whole(0));
+        corrections.unstamped = corrections.unstamped.min(rest.clone().max(whole(0)));
+        let free = whole(FREE_ROUNDING) / whole(10).pow(own.decimals.into());
+        let of_no_day = (rest - sum(&own.corrections) - free).max(whole(0));
         let money = |amount: Exact| {
-            let amount = round(&amount, self.decimals, Rounding::HalfUp);
-            (amount > whole(0)).then(|| fixed(&amount, self.decimals))
+            let amount = round(&amount, own.decimals, Rounding::HalfUp);
+            (amount > whole(0)).then(|| fixed(&amount, own.decimals))
         };
         StampedDifference {
-            unstamped: money(lines.unstamped + corrections.unstamped + rounding),
+            unstamped: money(lines.unstamped + corrections.unstamped + of_no_day),
             days: [corrections.days, lines.days].concat(),
             lowered: money(lines.lowered + corrections.lowered),
         }
@@ -167,7 +220,7 @@ impl Excess {
         for (time, days) in stamped {
             for (day, amount) in days
                 .iter()
-                .filter(|(day, _)| time <= day.1.saturating_add(STAMP_REACH))
+                .filter(|(day, _)| (-STAMP_DRIFT..=STAMP_REACH).contains(&time.saturating_sub(day.1)))
             {
                 amounts.entry(day).or_default().push(number(amount));
             }

@@ -4,6 +4,11 @@ use crate::money::{Exact, fixed, number, round, whole};
 use crate::statement::TaxAmount;
 use billing_terms::{Rounding, Tax};
 
+/// Returns an amount with its taxes, unrounded.
+pub fn gross(net: Exact, taxes: &[Tax]) -> Exact {
+    net * (whole(1) + taxes.iter().map(|tax| number(&tax.percent)).sum::<Exact>() / whole(100))
+}
+
 /// Computes the taxes on `amounts`, each of which comes with the taxes of its version. Returns them in the order
 /// of their first use, and their sum.
 ///

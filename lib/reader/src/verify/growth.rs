@@ -14,25 +14,30 @@ pub struct SeenLog {
     root: Digest,
 }
 
-/// Logs by their contract and name, as `CONTRACT:LOG`.
-pub type SeenLogs = BTreeMap<String, SeenLog>;
+/// The heads of logs, the oldest first, by their contract and name, as `CONTRACT:LOG`.
+pub type SeenLogs = BTreeMap<String, Vec<SeenLog>>;
+
+/// How many heads of a log are kept.
+const MAX_HEADS: usize = 12;
 
 fn name_of(page: &LogPageProof) -> String {
     format!("{}:{}", page.chaincode, page.log.escape_ascii())
 }
 
 impl Answers {
-    /// Returns the heads of the logs.
-    pub fn seen(&self) -> SeenLogs {
-        let each = self.proofs().map(|page| {
-            let seen = SeenLog {
+    /// Adds the heads of the logs to those `seen` before. An old head stays until a page reaches back to it.
+    pub fn seen(&self, mut seen: SeenLogs) -> SeenLogs {
+        for page in self.proofs().filter(|page| page.head.length > 0) {
+            let (heads, length) = (seen.entry(name_of(&page)).or_default(), page.head.length);
+            heads.retain(|old| old.length != length && page.head_at(old.length).is_none());
+            heads.push(SeenLog {
                 height: page.finality.header.height,
-                length: page.head.length,
+                length,
                 root: page.head.root(),
-            };
-            (name_of(&page), seen)
-        });
-        each.collect()
+            });
+            heads.drain(..heads.len().saturating_sub(MAX_HEADS));
+        }
+        seen
     }
 
     /// Returns the name of a log that has changed or lost entries since it was `seen`. A log whose pages do not reach back to
@@ -40,7 +45,9 @@ impl Answers {
     pub fn changed_log(&self, seen: &SeenLogs) -> Option<String> {
         let has_changed = |page: &LogPageProof| {
             seen.get(&name_of(page))
-                .is_some_and(|seen| match page.head.length < seen.length {
+                .into_iter()
+                .flatten()
+                .any(|seen| match page.head.length < seen.length {
                     true => page.finality.header.height >= seen.height,
                     false => page
                         .head_at(seen.length)

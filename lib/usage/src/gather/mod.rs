@@ -23,4 +23,5 @@ pub mod reports;
 pub mod routine_events;
 pub mod running;
 pub mod search;
+mod sorter;
 pub mod watches;

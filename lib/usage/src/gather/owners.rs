@@ -1,20 +1,18 @@
 //! Reads a project's containers from one range of its owner's log (docs/spec/billing.md, "What is read").
 
 use super::gatherer::{Gatherer, Question, Read, Route};
-use super::histories::{AT_ONCE, whole};
+use super::histories::AT_ONCE;
 use super::indexes::FILED_WITHIN;
-use crate::collector::recorder::Recorder;
+use super::sorter::{Sorted, Sorter};
 use crate::days::period::PeriodContainers;
 use crate::interval::DAY;
 use crate::recording::key::Filter;
-use e2l_ledger::attributes::is_provisional;
+use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Owner;
-use e2l_ledger::event::{Event, EventError, EventKind, EventRef, Observation, Subject};
+use e2l_ledger::event::{EventError, EventRef, Subject};
 use e2l_ledger::proof::ConfigVersion;
-use e2l_ledger::{Action, LogEntry};
 use e2l_reader::{BlockBound, ENTRY_BYTES, Holes, Source, Surroundings, Unproven, actor_of};
 use futures::{StreamExt, TryStreamExt};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the time of the first block that can concern a period from `since_nano` on. A running container is restated
 /// every day, its collector's clock may be a day ahead, and one day is spare.
@@ -35,37 +33,9 @@ fn complete_after(lacks_until: i64) -> i64 {
     }
 }
 
-/// The entries of a range, sorted out.
-#[derive(Default)]
-struct Sorted {
-    /// Each container's events, by id.
-    events: BTreeMap<String, Vec<LogEntry>>,
-    /// All collectors, each with its entries that name unconfirmed runs.
-    doubts: BTreeMap<Recorder, Vec<LogEntry>>,
-}
-
-impl Sorted {
-    fn add(&mut self, recorder: Recorder, entry: LogEntry) -> Result<(), Unproven> {
-        let doubts = self.doubts.entry(recorder).or_default();
-        match subject(&entry)? {
-            Subject::Container(id) => self.events.entry(id.to_owned()).or_default().push(entry),
-            _ => doubts.push(entry),
-        }
-        Ok(())
-    }
-}
-
-/// Divides a container's events by collector, and numbers each one's from 0.
-fn by_collector(entries: Vec<LogEntry>) -> BTreeMap<Recorder, Vec<LogEntry>> {
-    let mut histories = BTreeMap::<_, Vec<_>>::new();
-    for mut entry in entries {
-        let history = histories
-            .entry(Recorder::from(&*entry.provenance.sender))
-            .or_default();
-        entry.position = history.len() as u64;
-        history.push(entry);
-    }
-    histories
+/// Returns an entry's memory, in bytes.
+pub(super) fn size_of_entry(entry: &LogEntry) -> u64 {
+    ENTRY_BYTES + entry.value.len() as u64
 }
 
 pub(super) fn subject(entry: &LogEntry) -> Result<Subject<'_>, Unproven> {
@@ -79,66 +49,6 @@ pub(super) fn named(entry: &LogEntry) -> Option<Subject<'_>> {
 
 pub(super) fn glance(entry: &LogEntry) -> Result<EventRef<'_>, Unproven> {
     Ok(EventRef::of(&entry.value).unwrap_or(Err(EventError::Missing("event")))?)
-}
-
-/// What a range says about one collector's recording of a container.
-enum Extent {
-    /// All, from its creation on.
-    Whole,
-    /// All that concerns the period.
-    Enough,
-    /// Only that it did not run in the period.
-    Nothing,
-    /// Too little, so that its history must be read.
-    Lacking,
-}
-
-impl Extent {
-    fn of(entries: &[LogEntry], since_nano: i64, counts_containers: bool) -> Result<Self, Unproven> {
-        if entries.iter().any(|entry| named(entry).is_some()) {
-            return Ok(Self::Lacking);
-        }
-        let (mut first, mut is_running_before, mut is_of_period) = (None, false, false);
-        for entry in entries {
-            let event = glance(entry)?;
-            let (action, is_before) = (
-                Action::of(event.action),
-                entry.provenance.block_time_nano < since_nano,
-            );
-            if action == Action::Destroy {
-                continue;
-            }
-            if first.is_none() && event.kind == EventKind::Container {
-                if action == Action::Create {
-                    return Ok(Self::Whole);
-                }
-                first = Some(entry);
-            }
-            is_of_period |= !is_before;
-            is_running_before |= matches!(action, Action::Start | Action::Running)
-                && is_before
-                && event.time_nano < since_nano;
-        }
-        let is_started_again = |event: Event| {
-            let has_limits = event.facts.is_some_and(|facts| facts.resources.is_some());
-            Action::of(&event.action) == Action::Start
-                && event.observation == Observation::Observed
-                && has_limits
-        };
-        let first = first.map(|entry| Event::decode(&entry.value)).transpose()?;
-        let is_described = first.as_ref().is_some_and(|Event { attributes, .. }| {
-            attributes.contains_key("image")
-                && !is_provisional(|name| attributes.get(name).map(String::as_str))
-        });
-        Ok(
-            match is_running_before || !counts_containers && first.is_some_and(is_started_again) {
-                true if is_described => Self::Enough,
-                true => Self::Lacking,
-                false if is_of_period => Self::Lacking,
-                false => Self::Nothing,
-            },
-        )
-    }
 }
 
 impl<S: Source> Gatherer<'_, S> {
@@ -160,11 +70,31 @@ impl<S: Source> Gatherer<'_, S> {
             return Ok(None);
         };
         let (log, foreign) = (owner.log(actor), self.foreign.get(&owner));
-        let (before, entries) = match foreign {
-            Some(foreign) => self.own_side(&log, since, foreign).await?,
-            None => self.range(&log, since).await?,
+        let new = |settles_early| Sorter::new(self, question, &owner, counts_containers, settles_early);
+        let mut sorter = new(foreign.is_none());
+        let before = match foreign {
+            Some(foreign) => {
+                let (before, entries) = self.own_side(&log, since, foreign).await?;
+                self.memory.reset();
+                entries.into_iter().try_for_each(|entry| sorter.add(entry))?;
+                before
+            }
+            None => {
+                let mut around = self
+                    .each_in_range(&log, since, Holes::Refused, |entry| sorter.add(entry))
+                    .await?;
+                if sorter.is_overtaken {
+                    self.memory.reset();
+                    sorter = new(false);
+                    around = self
+                        .each_in_range(&log, since, Holes::Refused, |entry| sorter.add(entry))
+                        .await?;
+                }
+                around.before
+            }
         };
-        let mut heights = Vec::from_iter(before.iter().chain(&entries).map(|entry| entry.provenance.height));
+        let mut heights = Vec::from_iter(before.iter().map(|entry| entry.provenance.height));
+        heights.extend(&sorter.heights);
         heights.extend(opened.filter(|_| heights.is_empty()));
         // The entries that would show which contracts have appended may be another customer's.
         let is_whole = foreign.is_none_or(Vec::is_empty);
@@ -172,50 +102,14 @@ impl<S: Source> Gatherer<'_, S> {
             self.memory.reset();
             return Ok(None);
         }
-        let mut sorted = Sorted::default();
-        for mut entry in entries {
-            let recorder = Recorder::from(&*entry.provenance.sender);
-            if self.is_excluded(&entry) {
-                // An excluded event may have sent the container's true ones to another owner's log.
-                let Subject::Container(id) = subject(&entry)? else {
-                    continue;
-                };
-                entry.value = id.as_bytes().to_vec();
-            }
-            if question.counts(&recorder) {
-                sorted.add(recorder, entry)?;
-            }
-        }
-        self.memory.reset();
-        let (mut containers, mut lacking) =
-            (Vec::new(), self.required.get(&owner).cloned().unwrap_or_default());
-        for (recorder, _) in &lacking {
-            sorted.doubts.entry(recorder.clone()).or_default();
-        }
-        containers.reserve_exact(sorted.events.len());
-        for (id, entries) in sorted.events {
-            let recordings = by_collector(entries);
-            // Only histories show which collector has recorded a container first.
-            let is_shared = recordings.len() > 1;
-            let is_listed = |entry: &LogEntry| entry.provenance.block_time_nano <= self.listed_nano;
-            for (recorder, entries) in recordings
-                .into_iter()
-                .filter(|(_, entries)| entries.iter().any(is_listed))
-            {
-                match (Extent::of(&entries, since, counts_containers)?, is_shared) {
-                    _ if lacking.contains(&(recorder.clone(), id.clone())) => {}
-                    (Extent::Whole, _) | (Extent::Enough, false) => {
-                        let found = whole(recorder.clone(), id.clone(), &entries, &BTreeSet::new())?;
-                        containers.extend(self.tidied((&recorder, &id), entries, found)?);
-                    }
-                    (Extent::Nothing, false) => {}
-                    _ => lacking.extend([(recorder, id.clone())]),
-                }
-            }
-        }
+        let Sorted {
+            mut containers,
+            lacking,
+            doubts,
+        } = sorter.finish()?;
         let shared_histories = foreign.map(|_| (owner, lacking.clone())).into_iter().collect();
         containers.extend(self.histories(lacking).await?);
-        let watches = futures::stream::iter(sorted.doubts)
+        let watches = futures::stream::iter(doubts)
             .map(|(recorder, doubts)| self.private_watch(recorder, since, doubts));
         Ok(Some(Read {
             containers,
@@ -301,22 +195,34 @@ impl<S: Source> Gatherer<'_, S> {
         since_nano: i64,
         holes: Holes,
     ) -> Result<(Surroundings, Vec<LogEntry>), S::Error> {
-        let (until, mut entries) = (self.visible(), Vec::new());
+        let mut entries = Vec::new();
+        let keep = |entry: LogEntry| {
+            self.memory.charge(size_of_entry(&entry))?;
+            entries.push(entry);
+            Ok(())
+        };
+        let around = self.each_in_range(log, since_nano, holes, keep).await?;
+        Ok((around, entries))
+    }
+
+    async fn each_in_range(
+        &self,
+        log: &[u8],
+        since_nano: i64,
+        holes: Holes,
+        each: impl FnMut(LogEntry) -> Result<(), Unproven>,
+    ) -> Result<Surroundings, S::Error> {
+        let until = self.visible();
         let after = BlockBound {
             time_nano: range_start(since_nano).saturating_sub(1).min(until.time_nano),
             ..until
         };
-        let keep = |entry: LogEntry| {
-            let size = ENTRY_BYTES + entry.value.len() as u64;
-            entries.push(entry);
-            self.memory.charge(size)
-        };
         let read = self
             .verifier
-            .log_between((self.chaincode, log), [after, until], holes, keep);
+            .log_between((self.chaincode, log), [after, until], holes, each);
         let around = read.await?;
         self.check_age(&around.block)?;
-        Ok((around, entries))
+        Ok(around)
     }
 
     /// Reads a log's last entry up to a height.

@@ -37,6 +37,7 @@ impl Names {
             return 0;
         }
         let size = text.len() as u64;
+        self.0.reserve_exact(usize::from(self.0.is_empty()));
         self.0.push(Name {
             text: text.into_owned(),
             seen: Interval::new(shown, shown),

@@ -526,6 +526,7 @@ impl LifeEvents {
         };
         let mut after = i64::MIN;
         let runs = self.sorted_runs();
+        life.runs.reserve_exact(runs.len());
         for (at, run) in runs.iter().enumerate() {
             let next = runs.get(at + 1).map(|next| next.started.nano);
             let is_continued = self.continued.is_some_and(|(_, since)| since == run.started.nano);

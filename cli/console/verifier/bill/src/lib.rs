@@ -24,6 +24,8 @@ struct Known {
     /// Root certificates in PEM.
     roots: Option<String>,
     fingerprint: Option<String>,
+    /// Whether it says that it has checked the earlier bill before.
+    knows_earlier: bool,
     independent: Vec<String>,
     /// The `sender` of each bill whose fingerprint it has confirmed.
     senders: Vec<String>,
@@ -36,8 +38,8 @@ impl Guest for Verifier {
     /// JSON of a [`Known`].
     ///
     /// If page and data follow from the proofs, the returned JSON has the [`Verdict`](e2l_query::Verdict) as `verdict`, the
-    /// `summary`, the `sender` to remember, the other `actors` that have signed an account's bill, and whether all that
-    /// `is_of_other`. Otherwise it has a `failure`, or that the other bill `is_unrelated`, and the reason `why`.
+    /// `summary`, the `sender` to remember, the other `actors` that have signed, the `earlier` bill's `name`, `headline` and
+    /// `sender`, and whether all that `is_of_other`. Otherwise it has a `failure`, or that the other bill `is_unrelated`, and the reason `why`.
     fn check_bill(bill: String, other: String, known: String) -> String {
         let answer = judge(&bill, &other, &known);
         answer
@@ -56,10 +58,10 @@ fn judge(bill: &str, other: &str, known: &str) -> Result<Value, Failure> {
     let mut bill = verified(bill, own.as_ref())?;
     let mut trust = Trust {
         independent: known.independent,
-        knows_network: own.is_some(),
+        has_genesis: own.is_some(),
         ..Trust::default()
     };
-    let mut is_of_other = false;
+    let (mut is_of_other, mut compared) = (false, None);
     if !other.is_empty() {
         let unrelated = |why: String| Ok(json!({ "is_unrelated": true, "why": why }));
         let mut earlier = match verified(other, own.as_ref()) {
@@ -74,14 +76,12 @@ fn judge(bill: &str, other: &str, known: &str) -> Result<Value, Failure> {
         if let Err(why) = bill.follow(&earlier) {
             return unrelated(why);
         }
-        trust.knows_network |= earlier.sender_id() == bill.sender_id();
+        trust.knows_network |= known.knows_earlier && earlier.sender_id() == bill.sender_id();
+        compared = Some(earlier);
     }
     if let Some(text) = known.fingerprint {
         if parse_fingerprint(&text).map_err(unreadable)? != bill.statement.network {
-            return Err((
-                "invalid",
-                "it is from another network than your fingerprint".to_owned(),
-            ));
+            return Err(("invalid", InvalidBill::OtherNetwork.to_string()));
         }
         trust.knows_network = true;
     }
@@ -97,10 +97,16 @@ fn judge(bill: &str, other: &str, known: &str) -> Result<Value, Failure> {
         .block
         .endorsed_by
         .iter()
-        .filter(|_| statement.account.is_some());
+        .filter(|_| statement.account.is_some() || own.is_none());
+    let earlier = compared.map(|mut earlier| {
+        let (name, sender) = (earlier.statement.name(), earlier.sender_id().to_string());
+        trust.knows_network &= sender == bill.sender_id().to_string();
+        earlier.weigh(&trust);
+        json!({ "name": name, "headline": earlier.verdict.headline(), "sender": sender })
+    });
     Ok(json!({
         "verdict": bill.verdict, "summary": bill.summary(), "sender": sender, "is_of_other": is_of_other,
-        "name": statement.name(), "customer": statement.customer,
+        "name": statement.name(), "earlier": earlier,
         "actors": Vec::from_iter(signers.filter(|actor| **actor != statement.issuer)),
     }))
 }

@@ -160,6 +160,7 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
     );
     say!("next: start the units, or in each of these directories its program:");
     say!("  peer: e2l-peer\n  collector: e2l-collector\n  portal: e2l portal --profile profile.toml");
+    say!("then, in portal: e2l doctor --profile profile.toml");
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
-use e2l_billing::{Details, Statement, StatementFile, pack_proofs};
+use e2l_billing::{Details, Record, Statement, StatementFile, pack_proofs};
 use e2l_client::LedgerClient;
 use e2l_customers::CustomerFile;
 use e2l_ledger::event::logs::Recording;
@@ -72,9 +72,8 @@ impl<'a> FileReader<'a> {
     }
 
     /// Bundles a statement that this reader has checked with its proofs, and with an account's buyer and time stamps.
-    pub async fn file(&self, checked: &CheckedStatement) -> CliResult<StatementFile> {
-        let mut file = self.reader().file(checked).await?;
-        let statement = &checked.statement;
+    pub async fn file(&self, record: &Record, statement: &Statement) -> CliResult<StatementFile> {
+        let mut file = self.reader().file(record, statement).await?;
         if let Some(time) = statement.time().filter(|_| statement.account.is_some()) {
             let mut open = self.customers.lock().unwrap_or_else(PoisonError::into_inner);
             let customers = open.take().map_or_else(|| self.session.customers(), Ok)?;
@@ -95,8 +94,13 @@ impl<'a> FileReader<'a> {
     }
 
     /// Renders a bill for its customer, unless it would lack the buyer.
-    pub async fn page(&self, checked: &CheckedStatement) -> CliResult<String> {
-        let (file, handle) = (self.file(checked).await?, &checked.record.name.name);
+    pub async fn page(&self, checked: CheckedStatement) -> CliResult<String> {
+        // It takes as much memory as the file will.
+        drop(checked.evidence);
+        let (file, handle) = (
+            self.file(&checked.record, &checked.statement).await?,
+            &checked.record.name.name,
+        );
         let lacks_buyer = buyer_digest(&checked.statement).is_some() && file.buyer.is_none();
         if lacks_buyer && !self.session.customers()?.is_erased(handle)? {
             return Err(CliError::refused(
@@ -107,7 +111,7 @@ impl<'a> FileReader<'a> {
                 "restore that file, or name it with E2L_CUSTOMERS",
             ));
         }
-        Ok(checked.to_html(&file))
+        Ok(file.to_html(&checked.record, checked.verdict.revised_total.as_deref()))
     }
 
     pub fn reader(&self) -> Reader<'_, FileSource> {
@@ -147,8 +151,12 @@ pub async fn bill_file(session: &Session, name: &StatementName) -> CliResult<Bil
     let checked = source.reader().check(&name.tariff, name.number).await?;
     verdict::refuse_false(&checked.verdict, &name.to_string())?;
     Ok(BillFile {
-        html: source.page(&checked).await?,
-        payment: checked.statement.invoice.and_then(|invoice| invoice.payment),
+        payment: checked
+            .statement
+            .invoice
+            .as_ref()
+            .and_then(|invoice| invoice.payment.clone()),
+        html: source.page(checked).await?,
         is_private: source.is_private(),
     })
 }
@@ -221,9 +229,9 @@ impl OutFile {
             record, statement, ..
         } = checked;
         let (path, bytes) = match self {
-            Self::Json(path) => (path, write_json(&source.file(checked).await?, path)?),
+            Self::Json(path) => (path, write_json(&source.file(record, statement).await?, path)?),
             Self::Html(path) => {
-                let html = checked.to_html(&source.file(checked).await?);
+                let html = checked.to_html(&source.file(record, statement).await?);
                 replace_file(path, html.as_bytes())?;
                 (path, html.len())
             }

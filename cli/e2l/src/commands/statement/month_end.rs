@@ -208,5 +208,5 @@ async fn page(source: &FileReader<'_>, record: &Record, number: u32) -> CliResul
             format!("run `e2l statement cancel {name}`, and then this command again"),
         ));
     }
-    source.page(&checked).await
+    source.page(checked).await
 }

@@ -83,7 +83,7 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
     refuse_false(&checked.verdict, &statement.name())?;
     let comparison = reconcile(statement, &Pricing::of(&checked.evidence).runs(), &file.bill);
     if let Some(path) = &args.out {
-        let mut proven = source.file(&checked).await?;
+        let mut proven = source.file(&checked.record, &checked.statement).await?;
         proven.bill = Some(file.bill.clone());
         write_json(&proven, path)?;
         session.note(&format!(

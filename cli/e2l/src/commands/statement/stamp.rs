@@ -11,7 +11,7 @@ use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::overrides::Override;
 use e2l_billing::{DailyAmounts, Draft, Leaf, Pricing, Record, STAMP_REACH, Statement, Until};
-use e2l_customers::CustomerFile;
+use e2l_customers::{CustomerFile, TokenFacts};
 use e2l_daemon::Checkup;
 use e2l_reader::rfc3339;
 use e2l_timestamp::{Roots, Token};
@@ -31,7 +31,7 @@ pub(super) async fn run(session: &Session) -> CliResult<()> {
 /// Has all of the caller's accounts stamped. Returns the token, and the number of accounts.
 ///
 /// # Errors
-/// No authority is named, or none answers, or no peer does.
+/// No authority is named, or none answers, or no peer does. If an account cannot be computed, the others are stamped first.
 pub async fn all_accounts(session: &Session) -> CliResult<(Token, usize)> {
     if session.authorities().is_empty() {
         return Err(CliError::usage("no time-stamping authority is named", NAME_ONE));
@@ -55,7 +55,8 @@ pub async fn all_accounts(session: &Session) -> CliResult<(Token, usize)> {
         Vec::from_iter(accounts.records.values().filter(is_current)),
         FileReader::new(session)?,
     );
-    let mut progress = Progress::new("computing", "account", records.len() as u64);
+    let count = records.len();
+    let mut progress = Progress::new("computing", "account", count as u64);
     let each = futures::stream::iter(records).map(async |record| {
         let (source, draft) = (
             shared.another(),
@@ -85,8 +86,15 @@ pub async fn all_accounts(session: &Session) -> CliResult<(Token, usize)> {
         progress.show(amounts.len() as u64);
     }
     drop(progress);
-    let count = amounts.len();
-    Ok((stamp(session, amounts, true).await?, count))
+    let skipped = count - amounts.len();
+    let token = stamp(session, amounts, skipped == 0).await?;
+    match skipped {
+        0 => Ok((token, count)),
+        _ => Err(CliError::usage(
+            format!("{skipped} of {count} accounts are not stamped"),
+            "mend what the warnings name, and repeat this within seven days",
+        )),
+    }
 }
 
 /// Has the last days of statements stamped that are about to be issued, each given with its account's handle.
@@ -101,7 +109,7 @@ pub(super) async fn before_issue(session: &Session, amounts: Vec<(&str, DailyAmo
         Err(error) if session.allows(Override::Unstamped) => session.warn(&error.to_string()),
         Err(error) => {
             return Err(error.and_next(
-                "Nothing is issued. To issue without a stamp of the last days, add --allow unstamped",
+                "Nothing is issued. To issue anyway, add --allow unstamped: the last days then stay unstamped",
             ));
         }
         Ok(_) => {}
@@ -109,30 +117,41 @@ pub(super) async fn before_issue(session: &Session, amounts: Vec<(&str, DailyAmo
     Ok(())
 }
 
-/// Asks the authorities in turn for one token over all `amounts`, and stores it.
+/// Asks the authorities in turn for one token over all `amounts`, and stores it. A public one is preferred.
 async fn stamp(session: &Session, amounts: Vec<(&str, DailyAmounts)>, is_daily: bool) -> CliResult<Token> {
     let (handles, amounts): (Vec<_>, Vec<_>) = amounts.into_iter().unzip();
-    let ((root, leaves), authorities) = (Leaf::tree(amounts, rand::random), session.authorities());
-    let mut faults = Vec::new();
-    // Each gets a second try.
-    for authority in authorities.iter().chain(authorities) {
-        match authority.stamp(root.as_bytes(), unix_now_nano()).await {
-            Ok((bytes, token)) => {
-                let leaves = handles.into_iter().zip(&leaves);
-                session
-                    .customers()?
-                    .add_stamp((&bytes, token.time_nano()), is_daily, leaves)?;
-                faults
-                    .iter()
-                    .take(authorities.len())
-                    .for_each(|fault: &String| session.warn(fault));
-                privately_certified(&token).inspect(|warning| session.warn(warning));
-                return Ok(token);
+    let (root, leaves) = Leaf::tree(amounts, rand::random);
+    let (mut faults, mut stamped) = (Vec::new(), None);
+    // If none answers, each gets a second try.
+    for _ in 0..2 {
+        faults.clear();
+        for authority in session.authorities() {
+            match authority.stamp(root.as_bytes(), unix_now_nano()).await {
+                Ok(public) if privately_certified(&public.1).is_none() => {
+                    stamped = Some(public);
+                    break;
+                }
+                Ok(private) => drop(stamped.get_or_insert(private)),
+                Err(fault) => faults.push(quoted(fault)),
             }
-            Err(fault) => faults.push(quoted(fault)),
+        }
+        if let Some((bytes, token)) = stamped {
+            let warning = privately_certified(&token);
+            let facts = TokenFacts {
+                time: token.time_nano(),
+                is_daily,
+                is_public: warning.is_none(),
+            };
+            session
+                .customers()?
+                .add_stamp(&bytes, facts, handles.into_iter().zip(&leaves))?;
+            faults
+                .iter()
+                .chain(&warning)
+                .for_each(|fault| session.warn(fault));
+            return Ok(token);
         }
     }
-    faults.truncate(authorities.len());
     Err(CliError::usage(
         format!("no authority gives a time stamp: {}", faults.join("; ")),
         "try again later, or name another one; `e2l doctor` tries them",
@@ -188,31 +207,23 @@ pub(super) fn prepare(
     if stored.is_empty() && session.authorities().is_empty() {
         return Ok(None);
     }
-    let amounts = pricing.daily_amounts();
-    let fresh = (!session.authorities().is_empty()).then(|| amounts.recent(now));
-    let stamped = stored.iter().map(|(time, stamp)| (*time, &stamp.leaf.amounts));
-    let difference = amounts.beyond(
-        statement,
-        &Vec::from_iter(stamped.chain(fresh.iter().map(|fresh| (now, fresh)))),
-    );
-    if let Some(amount) = difference.unstamped {
-        let text = format!(
-            "its customer will be told that {amount} {} before tax have no time stamp from within seven days: {}",
-            statement.currency,
-            statement.days_in_words(&difference.days)
-        );
+    let billed = pricing.billed_days(statement);
+    let fresh = (!session.authorities().is_empty()).then(|| billed.amounts.recent(now));
+    // Customers who rely on public stamps trust no private one.
+    let is_public = stored.iter().any(|(facts, _)| facts.is_public);
+    let counting = stored.iter().filter(|(facts, _)| facts.is_public == is_public);
+    let stamped = counting.map(|(facts, stamp)| (facts.time, &stamp.leaf.amounts));
+    let difference = billed.beyond(&Vec::from_iter(
+        stamped.chain(fresh.iter().map(|fresh| (now, fresh))),
+    ));
+    if let Some(lack) = difference.in_words(statement) {
+        let text = format!("its customer will be told that {lack}");
         let is_curable = fresh.is_none() && difference.days.iter().any(|day| day.to >= now - STAMP_REACH);
         let next = format!(
             "your settings lack the authority of its earlier stamps: {NAME_ONE}. To issue it anyway, add --allow unstamped"
         );
-        concerns.push(Concern {
-            worth: Some(amount),
-            ..Concern::new(
-                "no time stamp",
-                text,
-                (is_curable && !session.allows(Override::Unstamped)).then_some(&*next),
-            )
-        });
+        let next = (is_curable && !session.allows(Override::Unstamped)).then_some(&*next);
+        concerns.push(Concern::new("no time stamp", text, next));
     }
     Ok(fresh)
 }

@@ -17,17 +17,16 @@ use std::sync::Arc;
 #[derive(Debug, Clone, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Options for bills")]
 pub struct BillArgs {
-    /// The network's fingerprint, as you got it when you signed up. It is remembered for this seller
+    /// The network's fingerprint, as you got it when you signed up. It is remembered for this seller and account
     #[arg(long, value_name = "HASH", value_parser = parse_fingerprint)]
     pub fingerprint: Option<Digest>,
-    /// Your previous bill, which this one must continue
+    /// An earlier bill that you have checked, which this one must continue
     #[arg(long, value_name = "FILE")]
     previous: Option<PathBuf>,
     /// Root certificates of time-stamping authorities in PEM, besides the public ones; repeatable
     #[arg(long, value_name = "FILE")]
     trust: Vec<PathBuf>,
-    /// An actor that you know to be independent of your provider, so that its signatures vouch for an account's bill;
-    /// repeatable
+    /// An actor that you know to be independent of your provider, so that its signatures vouch; repeatable
     #[arg(long, value_name = "ACTOR")]
     independent: Vec<String>,
 }
@@ -40,7 +39,8 @@ impl BillArgs {
     pub fn weigh(&self, bill: &mut VerifiedBill, anchor: &Anchor, is_own: bool) -> CliResult<()> {
         let mut trust = Trust {
             independent: self.independent.clone(),
-            knows_network: is_own || self.fingerprint.is_some() || known_networks::contains(bill),
+            has_genesis: is_own,
+            knows_network: self.fingerprint.is_some() || known_networks::contains(bill),
             ..Trust::default()
         };
         for path in &self.trust {
@@ -61,8 +61,12 @@ impl BillArgs {
         }
         if let Some(path) = &self.previous {
             let earlier = previous(path, anchor)?;
-            bill.follow(&earlier)
-                .map_err(|why| CliError::usage(quoted(why), "name the older bill with --previous"))?;
+            bill.follow(&earlier).map_err(|why| {
+                CliError::usage(
+                    quoted(why),
+                    "name the same customer's previous bill with --previous",
+                )
+            })?;
             trust.knows_network |= earlier.sender_id() == bill.sender_id();
         }
         bill.weigh(&trust);

@@ -18,7 +18,7 @@ use e2l_reader::Checkpoint;
 use e2l_reader::proof_file::difference;
 use futures::executor::block_on;
 use serde_json::json;
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -40,7 +40,10 @@ pub fn verify_statement(
 ) -> CliResult<()> {
     let is_own = own.is_some();
     let carried = || Some(Anchor::checked(&file.genesis()?));
-    let anchor = Arc::new(own.or_else(carried).ok_or_else(no_genesis)?);
+    let anchor = Arc::new(
+        own.or_else(carried)
+            .ok_or_else(|| no_genesis("the bill is of release 0.1.0"))?,
+    );
     let customer = caller.filter(|session| session.actor() == file.statement.customer);
     // Read the checkpoint first: it adds configurations to the anchor, which say who may sign at each height.
     let checkpoint = checkpoint
@@ -57,8 +60,7 @@ pub fn verify_statement(
         .and_then(|verified| {
             let header = &verified.block.header;
             if args.fingerprint.is_some_and(|known| known != header.network) {
-                let why = "it is from another network than your fingerprint";
-                return Err(not_valid(file, &InvalidBill::Unproven(why.to_owned())));
+                return Err(not_valid(file, &InvalidBill::OtherNetwork));
             }
             if checkpoint
                 .is_some_and(|known| known.height == header.height && known.header != header.digest())
@@ -127,22 +129,17 @@ fn print(
         return Ok(writeln!(out, "{}", sanitise_json(&object.to_string()))?);
     }
     let terminal = Terminal::stdout();
-    for line in
-        std::iter::once(verified.verdict.headline().to_owned()).chain(verdict::reasons(&verified.verdict))
-    {
-        writeln!(out, "{}", terminal.wrap(&line, "  "))?;
+    let lines =
+        std::iter::once(verified.verdict.headline().to_owned()).chain(verdict::reasons(&verified.verdict));
+    let verdict = Vec::from_iter(lines.map(|line| terminal.wrap(&line, "  "))).join("\n");
+    writeln!(out, "{verdict}\n\n{}", text(statement, terminal))?;
+    for (what, fact) in facts(verified, (checkpoint, is_own)) {
+        writeln!(out, "{what:<11} {}", sanitise(&fact))?;
     }
     writeln!(out)?;
     for (what, fact) in verified.summary() {
-        writeln!(
-            out,
-            "{what:<11} {}",
-            &terminal.wrap(&format!("{INDENT}{}", sanitise(&fact)), INDENT)[INDENT.len()..]
-        )?;
-    }
-    writeln!(out, "\n{}", text(statement, terminal))?;
-    for (what, fact) in facts(verified, (checkpoint, is_own)) {
-        writeln!(out, "{what:<11} {}", sanitise(&fact))?;
+        let fact = terminal.wrap(&format!("{INDENT}{}", sanitise(&fact)), INDENT);
+        writeln!(out, "{what:<11} {}", &fact[INDENT.len()..])?;
     }
     if verified.verdict.outcome() != Outcome::Invalid && statement.account.is_none() {
         let height = verified.verdict.checked_height;
@@ -150,6 +147,10 @@ fn print(
             out,
             "\nA file cannot show a cancellation, dispute or correction after block {height}.\n`e2l statement show` can."
         )?;
+    }
+    // A terminal shows the end.
+    if std::io::stdout().is_terminal() {
+        writeln!(out, "\n{verdict}")?;
     }
     if let Some(comparison) = &verified.comparison {
         let verb = if comparison.differences.is_empty() {
@@ -246,7 +247,7 @@ fn not_valid(file: &StatementFile, error: &InvalidBill) -> CliError {
             ),
             None => error.to_string(),
         },
-        InvalidBill::Page { .. } | InvalidBill::SavedByBrowser | InvalidBill::Unproven(_) => quoted(error),
+        _ => quoted(error),
     };
     CliError::refused(
         format!("the statement is NOT valid: {why}"),

@@ -3,10 +3,11 @@
 use super::amounts::{cost, fill, quantity, thresholds, used};
 use crate::money::{Exact, whole};
 use crate::pricing::book::{UsageBook, VersionScope, priced};
+use crate::pricing::taxes::gross;
 use crate::tariff::terms::PricedLine;
 use e2l_usage::Interval;
 
-/// Returns the days of the `scopes` that end after a moment, ascending, each with its exact amount.
+/// Returns the days of the `scopes` that end after a moment, ascending, each with its exact amount with taxes.
 pub fn by_day(scopes: &[VersionScope<'_>], book: &UsageBook<'_>, after: i64) -> Vec<(Interval, Exact)> {
     let days = scopes.iter().flat_map(|scope| days_of(*scope));
     let mut days = Vec::from_iter(days.filter(|day| day.to > after).map(|day| (day, whole(0))));
@@ -25,7 +26,12 @@ pub fn by_day(scopes: &[VersionScope<'_>], book: &UsageBook<'_>, after: i64) -> 
 }
 
 fn days_of(scope: VersionScope<'_>) -> impl Iterator<Item = Interval> {
-    let day = move |from: i64| Interval::new(from, scope.terms.calendar.end_of_day(from)).common(scope.time);
+    let calendar = &scope.terms.calendar;
+    let day = move |from: i64| {
+        // Clocks that go back over midnight show a date that has ended.
+        let end = calendar.end_of_day(from);
+        Interval::new(from, if end > from { end } else { calendar.end_of_day(end) }).common(scope.time)
+    };
     std::iter::successors(day(scope.time.from), move |last| day(last.to))
 }
 
@@ -81,6 +87,6 @@ impl LineMonth<'_> {
     fn price(&self, thresholds: &[Exact], before: &Exact, added: &Exact) -> Exact {
         let mut quantities = vec![whole(0); thresholds.len()];
         fill(&mut quantities, thresholds, before.clone(), added);
-        cost(self.priced, &quantities)
+        gross(cost(self.priced, &quantities), &self.scope.terms.tariff.taxes)
     }
 }
