@@ -208,7 +208,7 @@ def from_link_to_acceptance(portal, customer, width):
         assert "valid" in e2l("verify", until("the receipt is downloaded", lambda: next(ROOT.glob(f"receipt-{customer}-*.json"), None)))
         page.click("Download")
         until("the bill is downloaded", (ROOT / f"{customer}-1.html").exists)
-        assert "only provider vouches" in e2l("verify", ROOT / f"{customer}-1.html", "--genesis", ROOT / "genesis.json", "--allow", "issuer-only")
+        assert "vouches for that" in e2l("verify", ROOT / f"{customer}-1.html", "--genesis", ROOT / "genesis.json", "--allow", "issuer-only")
 
         portal.api("PUT", f"/customers/{customer}/preferences", {"budget": "99"})
         Select(page.find("select")).select_by_value("de")
@@ -474,7 +474,7 @@ def try_others_names(portal):
     secret = portal.link("alpaca").split("#")[1]
     portal.api("POST", "/customers/bison/bills/1/disputes", {"line": 1, "reason": "bison objects"}, 201)
     portal.api("POST", "/customers/alpaca/bills/1/disputes", {"line": 1, "reason": "alpaca objects"}, 201)
-    (issue, own), (_, foreign) = ([said["tx_id"] for said in json.loads(portal.send("GET", "/account/bills/1", one)[1])["answer"]["said"][:2]]
+    (issuing, own), (_, foreign) = ([said["tx_id"] for said in json.loads(portal.send("GET", "/account/bills/1", one)[1])["answer"]["said"][:2]]
                                   for one in [secret, portal.link("bison").split("#")[1]])
 
     def ask(method, path, body=None):
@@ -486,7 +486,7 @@ def try_others_names(portal):
         status, text = ask("GET", f"/account{path}?customer=bison&account=provider/bison")
         assert status == 200 and b"alpaca" in unpacked(text), path
         assert b"alpaca-job" in unpacked(text) or path.count("/") != 2
-    for transaction in [foreign, issue, "0" * 64]:
+    for transaction in [foreign, issuing, "0" * 64]:
         assert ask("GET", f"/account/bills/1/receipts/{transaction}") == (404, '{"code":"not_found"}')
 
     described = json.loads(portal.send("GET", "/api/v1/openapi.json", "")[1])["paths"]

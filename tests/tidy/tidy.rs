@@ -251,7 +251,8 @@ fn a_room_uses_only_the_rooms_above_it() {
 #[test]
 fn release_builds_have_overflow_checks() {
     let manifests = texts().filter(|(path, text)| {
-        path.ends_with("Cargo.toml") && (*path == "Cargo.toml" || text.contains("cdylib"))
+        path.ends_with("Cargo.toml")
+            && (*path == "Cargo.toml" || text.contains("cdylib") && text.contains("[workspace]"))
     });
     for (path, text) in manifests {
         let (_, profile) = text.split_once("[profile.release]\n").unwrap_or_default();

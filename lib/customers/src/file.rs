@@ -262,7 +262,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         Connection::open(file.path())
             .unwrap()
-            .execute_batch("PRAGMA user_version = 3")
+            .execute_batch("PRAGMA user_version = 1000")
             .unwrap();
         let error = CustomerFile::open(file.path()).err().unwrap().to_string();
         assert!(error.contains("only a later release"), "{error}");

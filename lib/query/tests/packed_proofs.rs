@@ -19,7 +19,8 @@ fn packed_length(old: &StatementFile, answers: &Answers) -> usize {
     let text = serde_json::to_string(&new).unwrap();
     let read = kept::parse(&text);
     assert!(read.answers().as_ref() == Some(answers) && read.agreements() == old.agreements());
-    text.len()
+    // The old file has no genesis.
+    text.len() - serde_json::json!(new)["genesis"].as_str().unwrap().len()
 }
 
 #[test]

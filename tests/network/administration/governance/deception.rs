@@ -94,6 +94,7 @@ async fn a_change_that_comes_with_another_one_is_not_approved() {
         lifecycle: Policy::Majority,
     };
     let id = propose_unchecked(&members, &[hidden, harmless]).await;
+    network.wait_until_final(1);
     let why = refused(&network, "user", &["proposal", "approve", &id]);
     assert!(why.contains("has 2 changes"), "{why}");
     assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));

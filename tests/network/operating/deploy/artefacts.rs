@@ -70,7 +70,7 @@ fn the_artefacts_are_the_tested_programs_small_and_confined() {
     assert!(
         std::fs::read_to_string(fixture.dist.join("verify.html"))
             .unwrap()
-            .contains("AGFzbQ"),
+            .contains(r#"VERIFIER = "H4sI"#),
         "it has the verifier"
     );
     let sbom = std::fs::read_to_string(fixture.dist.join("sbom.cdx.json")).unwrap();
