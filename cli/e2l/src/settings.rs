@@ -70,6 +70,7 @@ pub struct Environment<'a> {
 
 /// The source of the caller's identity and of the peers' addresses.
 #[derive(Debug, Clone)]
+#[expect(clippy::large_enum_variant, reason = "a command has only one")]
 pub enum IdentitySource {
     /// A network's directory.
     Network(NetworkDir),
