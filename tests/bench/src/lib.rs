@@ -10,6 +10,7 @@
 //! | `format` | numbers, targets, charts and Markdown |
 //! | `stage` | the network under test, its load, and the sampling of both |
 //! | `load` | one load and its report: plain `e2l bench` |
+//! | `alternatives` | the same work in PostgreSQL and DuckDB |
 //! | `scenarios` | idle peers, a month's reads, customers, restart and failover |
 //! | `collector` | `e2l bench collector` |
 //! | `suite` | `e2l bench suite`: all loads and scenarios |
@@ -17,6 +18,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
+mod alternatives;
 mod collector;
 mod format;
 mod load;

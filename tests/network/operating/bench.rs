@@ -216,6 +216,9 @@ fn the_suite_writes_a_report_of_every_row() {
         "ten times the containers",
         "leader killed",
         "export again",
+        "PostgreSQL",
+        "DuckDB",
+        "the console's usage page",
     ] {
         assert!(table.contains(row), "{row} is not in:\n{table}");
     }

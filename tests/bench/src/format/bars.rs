@@ -95,6 +95,14 @@ pub const COLLECTOR_RSS: Bar = Bar::at_most(32.0, 24.0);
 pub const RESTART: Bar = Bar::at_most(5.0, 1.0);
 /// An event's CPU time with ten times the containers, as a multiple.
 pub const GROWTH: Bar = Bar::at_most(1.5, 1.1);
+/// Throughput with short-lived containers, as a multiple of PostgreSQL's.
+pub const POSTGRES: Bar = Bar::at_least(0.3, 2.0);
+/// The CPU time of a month's usage, as a multiple of DuckDB's.
+pub const DUCKDB: Bar = Bar::at_most(1.0, 0.5);
+/// The time until the console's page has verified a month's usage, in seconds.
+pub const PAGE: Bar = Bar::at_most(2.0, 1.0);
+/// What that page fetches, in MB.
+pub const PAGE_BYTES: Bar = Bar::at_most(20.0, 10.0);
 /// The CPU time of a read that is repeated with nothing new, as a multiple of the first's.
 pub const AGAIN: Bar = Bar::at_most(0.1, 0.05);
 /// The CPU time of the usage of 40% of the containers, as a multiple of that of all.

@@ -2,6 +2,7 @@
 
 use procfs::process::Process;
 use procfs::{Current, LoadAverage};
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// One sample of a process's resource use.
@@ -31,7 +32,7 @@ impl ProcSample {
         });
         let bytes = |kibibytes: Option<u64>| kibibytes.unwrap_or_default() * 1024;
         Some(Self {
-            cpu: Duration::from_nanos((stat.utime + stat.stime) * 1_000_000_000 / procfs::ticks_per_second()),
+            cpu: duration(stat.utime + stat.stime),
             rss: bytes(rss),
             private: bytes(private),
             peak_rss: bytes(peak_rss),
@@ -39,6 +40,30 @@ impl ProcSample {
             ended: matches!(stat.state, 'Z' | 'X'),
         })
     }
+}
+
+/// Returns the CPU time of a process and its children, including those that have ended.
+pub fn cpu_with_children(pid: u32) -> Duration {
+    let all = procfs::process::all_processes().into_iter().flatten();
+    let stats = all.filter_map(|process| process.ok()?.stat().ok());
+    let family = stats.filter(|stat| [stat.pid, stat.ppid].contains(&pid.cast_signed()));
+    duration(
+        family
+            .map(|stat| stat.utime + stat.stime + (stat.cutime + stat.cstime).unsigned_abs())
+            .sum(),
+    )
+}
+
+fn duration(ticks: u64) -> Duration {
+    Duration::from_nanos(ticks * 1_000_000_000 / procfs::ticks_per_second())
+}
+
+/// Finds a program on the `PATH`.
+pub fn program(name: &str) -> Option<PathBuf> {
+    let directories = std::env::var_os("PATH")?;
+    std::env::split_paths(&directories)
+        .map(|directory| directory.join(name))
+        .find(|path| path.is_file())
 }
 
 /// Opens a process's directory in `/proc`.

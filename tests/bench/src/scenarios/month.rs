@@ -1,9 +1,12 @@
 //! Replays 35 days of a hosting company, and times the commands that read them.
 
+use super::console::{PageLoad, usage_page};
+use crate::alternatives::duckdb;
 use crate::format::write_file;
+use crate::probe::process::program;
 use crate::stage::network::Stage;
 use crate::stage::reading::{Reading, read};
-use crate::stage::recording::replay;
+use crate::stage::recording::{FILE, replay};
 use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::{say, unix_now_nano};
 use e2l_ledger::event::Day;
@@ -31,7 +34,11 @@ pub struct MonthReport {
     pub recording_bytes: u64,
     /// `e2l usage --by project`.
     pub usage: Reading,
-    /// The same again.
+    /// The same in DuckDB, if it is installed.
+    pub duckdb: Option<Reading>,
+    /// The same on the console's page, if Chromium is installed.
+    pub usage_page: Option<PageLoad>,
+    /// `e2l usage` again.
     pub usage_again: Reading,
     /// The usage of the project `ci`, which has 40% of the containers.
     pub usage_of_project: Reading,
@@ -79,6 +86,14 @@ pub async fn month(stage: &mut Stage, containers: u32) -> CliResult<MonthReport>
         recording_bytes,
         usage: first(&usage).await?,
         usage_again: again(&usage).await?,
+        duckdb: match program("duckdb") {
+            Some(duckdb) => Some(duckdb::usage(&duckdb, directory, FILE, days.end).await?),
+            None => None,
+        },
+        usage_page: match program("chromium") {
+            Some(chromium) => Some(usage_page(stage, &chromium, &days).await?),
+            None => None,
+        },
         usage_of_project: first(&format!("{usage} --of project=ci")).await?,
         events: first(&format!("events --since {from}")).await?,
         export: first("export usage --out export").await?,

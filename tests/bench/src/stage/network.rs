@@ -195,10 +195,7 @@ pub async fn on_stage<T>(
     stop: &StopSignal,
     run: impl AsyncFnOnce(&mut Stage) -> CliResult<T>,
 ) -> CliResult<T> {
-    let result = tokio::select! {
-        result = run(&mut stage) => result,
-        () = stop.wait() => Err(CliError::refused("the benchmark was stopped", "let it run to its end")),
-    };
+    let result = unless_stopped(stop, run(&mut stage)).await;
     let killed = stage.network.stop().await;
     let result = result?;
     if killed.is_empty() {
@@ -208,6 +205,17 @@ pub async fn on_stage<T>(
         format!("{} did not stop as it should", killed.join(", ")),
         "run it again with --dir DIR, and see DIR/logs",
     ))
+}
+
+/// Runs a measurement until it ends or a signal arrives.
+///
+/// # Errors
+/// It fails or is interrupted.
+pub async fn unless_stopped<T>(stop: &StopSignal, run: impl Future<Output = CliResult<T>>) -> CliResult<T> {
+    tokio::select! {
+        result = run => result,
+        () = stop.wait() => Err(CliError::refused("the benchmark was stopped", "let it run to its end")),
+    }
 }
 
 /// Returns the file to which a collector writes its measurements.
@@ -275,12 +283,21 @@ fn configure(network: &NetworkDir, args: &LoadArgs, index: u32) -> CliResult<()>
     Ok(write_toml(&path, "A collector of the benchmark.", &file)?)
 }
 
-/// Returns the named directory, or else a temporary one. That is made in the current directory if the system's is a
-/// tmpfs, where fsync costs nothing.
+/// Returns the named directory, or else a temporary one.
 fn choose_directory(named: Option<&Path>) -> CliResult<(Option<TempDir>, PathBuf)> {
     if let Some(directory) = named {
         return Ok((None, directory.to_owned()));
     }
+    let temporary = temporary_directory()?;
+    let directory = temporary.path().join("network");
+    Ok((Some(temporary), directory))
+}
+
+/// Creates a temporary directory. It is in the current directory if the system's is a tmpfs, where fsync costs nothing.
+///
+/// # Errors
+/// It cannot be created.
+pub fn temporary_directory() -> CliResult<TempDir> {
     let usual = std::env::temp_dir();
     let parent = if filesystem(&usual) == "memory" {
         PathBuf::from(".")
@@ -288,9 +305,7 @@ fn choose_directory(named: Option<&Path>) -> CliResult<(Option<TempDir>, PathBuf
         usual
     };
     let made = tempfile::Builder::new().prefix("e2l-bench-").tempdir_in(&parent);
-    let temporary = made.map_err(|error| CliError::file("create a directory in", &parent, &error))?;
-    let directory = temporary.path().join("network");
-    Ok((Some(temporary), directory))
+    made.map_err(|error| CliError::file("create a directory in", &parent, &error))
 }
 
 fn filesystem(path: &Path) -> &'static str {

@@ -1,10 +1,11 @@
-//! Runs an `e2l` command, and measures its time and memory.
+//! Runs a command, and measures its time and memory.
 
 use crate::probe::process::ProcSample;
 use crate::stage::network::Stage;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_devnet::sibling;
+use e2l_devnet::{Daemon, sibling};
 use serde::Serialize;
+use std::ffi::OsStr;
 use std::process::Stdio;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
@@ -40,28 +41,35 @@ pub async fn read(stage: &Stage, arguments: &[&str]) -> CliResult<Reading> {
 /// # Errors
 /// The command cannot be started, or fails.
 pub async fn read_output(stage: &Stage, arguments: &[&str]) -> CliResult<(Reading, Vec<u8>)> {
-    let program = sibling("e2l")?;
-    let failed = |why: String| {
-        CliError::refused(
-            format!("e2l {}: {why}", arguments.join(" ")),
-            "run it again with --dir DIR",
-        )
-    };
-    let directory =
-        std::path::absolute(stage.network.dir.path()).map_err(|error| failed(error.to_string()))?;
-    let cpu_of = |pid: u32| ProcSample::read(pid).unwrap_or_default().cpu;
-    let cpu_of_peers = || -> Duration { stage.network.peers.iter().map(|peer| cpu_of(peer.pid())).sum() };
-    let (began, cpu_before) = (Instant::now(), cpu_of_peers());
-    let mut child = Command::new(program)
+    let directory = std::path::absolute(stage.network.dir.path())?;
+    let mut command = Command::new(sibling("e2l")?);
+    command
         .args(["--output", "json"])
         .args(arguments)
         .current_dir(&directory)
         .env("E2L_NETWORK", &directory)
-        .env("XDG_CACHE_HOME", directory.join("cache"))
-        .stdout(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .map_err(|error| failed(error.to_string()))?;
+        .env("XDG_CACHE_HOME", directory.join("cache"));
+    measure(
+        command,
+        &Vec::from_iter(stage.network.peers.iter().map(Daemon::pid)),
+    )
+    .await
+}
+
+/// Runs a command, and returns its cost and its standard output. The CPU time includes that of the processes `peers`.
+///
+/// # Errors
+/// The command cannot be started, or fails.
+pub async fn measure(mut command: Command, peers: &[u32]) -> CliResult<(Reading, Vec<u8>)> {
+    let named = command.as_std();
+    let words = std::iter::once(named.get_program()).chain(named.get_args());
+    let named = Vec::from_iter(words.map(OsStr::to_string_lossy)).join(" ");
+    let failed = |why: String| CliError::refused(format!("{named}: {why}"), "run it again with --keep DIR");
+    let cpu_of = |pid: u32| ProcSample::read(pid).unwrap_or_default().cpu;
+    let cpu_of_peers = || -> Duration { peers.iter().copied().map(cpu_of).sum() };
+    let (began, cpu_before) = (Instant::now(), cpu_of_peers());
+    let child = command.stdout(Stdio::piped()).kill_on_drop(true).spawn();
+    let mut child = child.map_err(|error| failed(error.to_string()))?;
     let pid = child.id().unwrap_or_default();
     let mut output = Vec::new();
     let mut peak = 0;

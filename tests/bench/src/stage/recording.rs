@@ -9,11 +9,13 @@ use crate::stage::sampler::Sampler;
 use e2l_cli::error::CliResult;
 use e2l_cli::say;
 use rand::rngs::StdRng;
-use rand::{Rng, RngExt, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 use std::f64::consts::TAU;
 use std::ops::Range;
 
+/// The name of the recording in the network's directory.
+pub const FILE: &str = "month.jsonl";
 const SECOND: i64 = 1_000_000_000;
 const SERVICES: [&str; 4] = ["web", "api", "db", "cache"];
 
@@ -62,7 +64,7 @@ pub async fn replay(stage: &mut Stage, containers: u32, projects: u32, month: &R
     say!("Replaying {containers} containers...");
     let (events, path) = (
         recording(containers, projects, month),
-        stage.network.dir.path().join("month.jsonl"),
+        stage.network.dir.path().join(FILE),
     );
     write_file(&path, &events)?;
     stage.replay(&path).await?;
@@ -84,12 +86,12 @@ fn recording(containers: u32, projects: u32, month: &Range<i64>) -> String {
         } else {
             "job"
         };
-        let mut id = [0; 32];
-        random.fill_bytes(&mut id);
-        let mut actor = json!({ "ID": hex::encode(id), "Attributes": {
+        let [id, hash] = random.random::<[[u8; 32]; 2]>().map(hex::encode);
+        let mut actor = json!({ "ID": id, "Attributes": {
             "name": format!("{project}-{service}-{number}"), "image": format!("{project}/{service}:{}", number % 9),
             "com.docker.compose.project": project, "com.docker.compose.service": service,
             "com.docker.compose.container-number": "1", "com.docker.compose.oneoff": (!is_service).to_string(),
+            "com.docker.compose.config-hash": hash,
         }});
         for (nano, action) in life(&mut random, is_service, month) {
             if action == "die" {

@@ -1,12 +1,15 @@
 //! The suite's loads: saturation, fixed rates and growth.
 
-use super::Suite;
+use super::{NOT_INSTALLED, Suite};
+use crate::alternatives::postgres::{self, PostgresReport};
 use crate::format::bars;
 use crate::format::figures::{figure, grouped};
 use crate::format::markdown::Row;
 use crate::load::report::Report;
 use crate::stage::load_args::LoadArgs;
+use crate::stage::network::unless_stopped;
 use e2l_cli::error::CliResult;
+use e2l_cli::say;
 
 impl Suite<'_> {
     /// Saturation with short-lived and with lasting containers, then fixed rates.
@@ -27,6 +30,7 @@ impl Suite<'_> {
             .await?
         {
             self.show("1,000 containers that live for ever", speed(&report));
+            self.postgres("lasting", &lasting).await?;
         }
         for rate in [20, 200] {
             let args = LoadArgs {
@@ -39,30 +43,45 @@ impl Suite<'_> {
             let name = format!("rate-{rate}");
             if let Some(report) = self.median(&name, &args, |report| report.latency_ms.p99).await? {
                 self.rate_rows(rate, &report, saturated.as_ref());
+                self.postgres(&name, &args).await?;
             }
         }
         Ok(())
     }
 
-    /// Saturation with as many short-lived containers as `--events` says, beside that with a tenth of them.
+    /// Saturation with four events for each container: with a tenth of the containers that `--events` says, with as many
+    /// that all run at once, and with all.
     pub(super) async fn growth(&mut self) -> CliResult<()> {
-        let mut reports = Vec::new();
-        for containers in [self.sizes.events / 10, self.sizes.events] {
+        let (all, mut reports) = (self.sizes.events, Vec::new());
+        for (containers, at_once) in [(all / 10, false), (all / 10, true), (all, false)] {
             let args = LoadArgs {
                 events: Some(4 * containers),
+                containers: u32::try_from(containers).ok().filter(|_| at_once),
                 ..LoadArgs::default()
             };
-            let name = format!("containers-{containers}");
-            if let Some(report) = self
+            let (name, which) = match at_once {
+                true => (format!("at-once-{containers}"), "containers that all run at once"),
+                false => (format!("containers-{containers}"), "short-lived containers"),
+            };
+            let Some(report) = self
                 .median(&name, &args, |report| report.events_per_second)
                 .await?
+            else {
+                continue;
+            };
+            self.show(format!("{} {which}", grouped(containers)), speed(&report));
+            if containers < all
+                && let Some(other) = self.postgres(&name, &args).await?
             {
-                self.show(
-                    format!("{} short-lived containers", grouped(containers)),
-                    speed(&report),
-                );
-                reports.push(report);
+                let ratio = report.events_per_second / other.events_per_second;
+                self.rows.push(Row::judged(
+                    "our throughput, over that",
+                    ratio,
+                    "",
+                    bars::POSTGRES,
+                ));
             }
+            reports.extend((!at_once).then_some(report));
         }
         if let [few, many] = &reports[..] {
             let growth = many.cpu_us_per_event.network / few.cpu_us_per_event.network;
@@ -83,6 +102,25 @@ impl Suite<'_> {
             ]);
         }
         Ok(())
+    }
+
+    /// Runs a load on PostgreSQL, and adds its row. Returns `None` if it is not installed, or has failed.
+    async fn postgres(&mut self, name: &str, args: &LoadArgs) -> CliResult<Option<PostgresReport>> {
+        let Some(programs) = postgres::installed() else {
+            self.show("PostgreSQL", NOT_INSTALLED);
+            return Ok(None);
+        };
+        let name = format!("{name}-postgres");
+        say!("\n== {name}");
+        let measured = unless_stopped(self.stop, postgres::run_load(&programs, args)).await;
+        let report = self.note(&name, measured)?;
+        if let Some(report) = report {
+            self.show(
+                "that load in PostgreSQL",
+                rate_and_cpu(report.events_per_second, report.cpu_us_per_event),
+            );
+        }
+        Ok(report)
     }
 
     fn load(&self) -> LoadArgs {
@@ -171,6 +209,9 @@ impl Suite<'_> {
 }
 
 fn speed(report: &Report) -> String {
-    let (rate, cpu) = (report.events_per_second, report.cpu_us_per_event.network);
+    rate_and_cpu(report.events_per_second, report.cpu_us_per_event.network)
+}
+
+fn rate_and_cpu(rate: f64, cpu: f64) -> String {
     format!("{}/s, {} µs of CPU each", figure(rate), figure(cpu))
 }

@@ -22,6 +22,8 @@ use std::path::{Path, PathBuf};
 
 /// Name of the table's file.
 const TABLE: &str = "report.md";
+/// Stands in the table for the figures that need a missing program.
+const NOT_INSTALLED: &str = "not installed";
 
 /// What the suite measures.
 #[derive(Debug, Clone, clap::Args)]

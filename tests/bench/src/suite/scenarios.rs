@@ -1,6 +1,6 @@
 //! The suite's scenarios: idle peers, a month's reads and bills, a restart, and failover.
 
-use super::Suite;
+use super::{NOT_INSTALLED, Suite};
 use crate::format::bars;
 use crate::format::figures::{figure, grouped, megabytes};
 use crate::format::markdown::Row;
@@ -56,6 +56,32 @@ impl Suite<'_> {
         let statement = ("the statement of 40%", report.statement);
         for (what, reading) in [usage, ("export usage --proofs", report.proven_export), statement] {
             self.show(format!("{all}: {what}"), took(reading));
+        }
+        match report.duckdb {
+            Some(duckdb) => {
+                self.show(format!("{all}: usage in DuckDB, unverified"), took(duckdb));
+                let ratio = report.usage.cpu_seconds / duckdb.cpu_seconds.max(0.01);
+                self.rows
+                    .push(Row::judged("CPU of usage, over that", ratio, "", bars::DUCKDB));
+            }
+            None => self.show("DuckDB", NOT_INSTALLED),
+        }
+        match report.usage_page {
+            Some(page) => self.rows.extend([
+                Row::judged(
+                    format!("{all}: the console's usage page"),
+                    page.seconds,
+                    " s",
+                    bars::PAGE,
+                ),
+                Row::judged(
+                    "what it fetches",
+                    page.bytes as f64 / 1e6,
+                    " MB",
+                    bars::PAGE_BYTES,
+                ),
+            ]),
+            None => self.show("Chromium", NOT_INSTALLED),
         }
         for ((what, reading), (other, base), bar) in [
             (("usage again", report.usage_again), usage, bars::AGAIN),
