@@ -158,6 +158,34 @@ fn a_container_whose_collector_was_silent_for_days_is_there_in_between() {
     assert_eq!(ran, [("a", DAY as u128)]);
 }
 
+#[test]
+fn the_last_day_of_a_retired_collector_does_not_hide_what_others_have_recorded_since() {
+    let mut ledger = Ledger::default();
+    let mut run = events(&Life {
+        number: 0,
+        collector: "c1",
+        begun: 60,
+        runs: 5 * 86_400,
+        is_removed: true,
+    });
+    let pause = Event {
+        action: "pause".to_owned(),
+        time_nano: BEGINNING + 2 * DAY,
+        ..run[0].clone()
+    };
+    run.insert(2, pause);
+    run.extend((0..7).map(|day| statement("c1", BEGINNING + day * DAY)));
+    run.sort_by_key(|event| event.time_nano);
+    ledger.record("retired", &statement("retired", BEGINNING));
+    run.iter().for_each(|event| ledger.record("c1", event));
+    let question = Question {
+        period: Interval::new(BEGINNING + 5 * DAY, BEGINNING + 6 * DAY),
+        ..asked(0, Some(&Key::Service))
+    };
+    let (lines, _) = lines(&ledger, None, question);
+    assert_eq!(lines[0].measured.paused.least, 60 * SECOND as u128);
+}
+
 /// `create`, `start` and `die` of a container that runs for a minute.
 fn minute(number: u8, begun: i64) -> Vec<Event> {
     events(&Life {

@@ -59,6 +59,18 @@ impl PeriodContainers {
         self.containers.insert((recorder, id), None);
     }
 
+    /// Marks an actor's containers that still exist as lacking events, because some of its days are not read.
+    pub fn interrupt(&mut self, actor: &str) {
+        for (_, known) in self
+            .containers
+            .iter_mut()
+            .filter(|((recorder, _), _)| recorder.actor == actor)
+        {
+            let dropped = known.take_if(|container| !container.life_events.is_removed());
+            self.size -= dropped.map_or(0, |container| container.size);
+        }
+    }
+
     /// Adds the next day's totals and events.
     pub fn note(&mut self, day: DayTotals) {
         self.sum.append(day.usage);

@@ -34,6 +34,8 @@ type Days = BTreeMap<Day, BTreeSet<String>>;
 #[derive(Default)]
 struct Plan {
     days: Days,
+    /// For each actor, the first day after the last one that is skipped.
+    resumed: Vec<(Day, String)>,
     /// Containers that ran within the period, but whose `start` may not be in any of `days`.
     further: Vec<(Recorder, String)>,
     /// The collectors for which `days` must contain an inventory. Without one, we would miss their containers
@@ -94,7 +96,7 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(PeriodContainers, Vec<Recorder>), S::Error> {
         let mut apart = BTreeSet::new();
         loop {
-            let mut found = self.days(&plan.days, question, &apart).await?;
+            let mut found = self.days(&plan, question, &apart).await?;
             for (recorder, id) in &plan.further {
                 found.lacks_events(recorder.clone(), id.clone());
             }
@@ -158,6 +160,15 @@ impl<S: Source> Gatherer<'_, S> {
                 }
             }
         }
+        let is_read = |day: &&Day| plan.days.get(day).is_some_and(|actors| actors.contains(actor));
+        let unbroken = days
+            .iter()
+            .rev()
+            .skip_while(|day| !is_read(day))
+            .take_while(is_read);
+        // Version 1 of the rules of exports does not notice skipped days.
+        let resumed = unbroken.last().filter(|_| self.finds_unconfirmed);
+        plan.resumed.extend(resumed.map(|day| (*day, actor.to_owned())));
         Ok(())
     }
 
@@ -208,18 +219,21 @@ impl<S: Source> Gatherer<'_, S> {
 
     async fn days(
         &self,
-        days: &Days,
+        Plan { days, resumed, .. }: &Plan,
         question: Question<'_>,
         apart: &BTreeSet<u64>,
     ) -> Result<PeriodContainers, S::Error> {
         let mut found = PeriodContainers::within(question.period);
         let parts = futures::stream::iter(days.clone()).map(|day| self.day(day, question, apart));
         let mut parts = std::pin::pin!(parts.buffered(DAYS_AT_ONCE));
-        let mut done = 0;
-        while let Some(part) = parts.try_next().await? {
-            found.note(part);
+        for (done, day) in (1..).zip(days.keys()) {
+            for (_, actor) in resumed.iter().filter(|(first, _)| first == day) {
+                found.interrupt(actor);
+            }
+            if let Some(part) = parts.try_next().await? {
+                found.note(part);
+            }
             self.verifier.memory().charge(found.size())?;
-            done += 1;
             (self.progress)("day", done, days.len() as u64);
         }
         Ok(found)
