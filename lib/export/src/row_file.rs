@@ -2,7 +2,7 @@
 
 use crate::columns::{Column, ColumnType, FileFormat};
 use crate::error::{ExportError, Result};
-use e2l_text::{csv_header, csv_row, sanitise_json};
+use e2l_text::{csv_header, csv_line, sanitise_json};
 use parquet::basic::Compression;
 use parquet::data_type::{
     BoolType, ByteArray, ByteArrayType, DataType, FixedLenByteArray, FixedLenByteArrayType, Int64Type,
@@ -11,7 +11,8 @@ use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter};
 use parquet::schema::parser::parse_message_type;
-use serde_json::{Map, Value};
+use serde::Serializer;
+use serde_json::Value;
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::sync::Arc;
@@ -21,8 +22,13 @@ const GROUP: usize = 10_000;
 /// A row group also ends when its rows take about this many bytes of memory. A typical event takes a few
 /// thousand.
 const GROUP_BYTES: usize = 256 << 20;
+/// The [`weight`] of a value without its content.
+const VALUE_WEIGHT: usize = 64;
 /// The writer whose bytes every Parquet file has. A verifier writes the file again, so this is part of the format.
 const CREATED_BY: &str = "parquet-rs version 60.2.0";
+
+/// One value for each column.
+type Row = Vec<Value>;
 
 /// A file to which rows are added one by one.
 pub struct RowFile<'a> {
@@ -33,11 +39,12 @@ pub struct RowFile<'a> {
 }
 
 enum Out {
-    Jsonl(BufWriter<File>),
+    /// With the columns' positions in the order of their names.
+    Jsonl(BufWriter<File>, Vec<usize>),
     Csv(BufWriter<File>),
     Parquet {
         writer: Box<SerializedFileWriter<File>>,
-        waiting: Vec<Value>,
+        waiting: Vec<Row>,
         /// The total [`weight`] of the buffered rows.
         bytes: usize,
     },
@@ -50,7 +57,11 @@ impl<'a> RowFile<'a> {
     /// The file cannot be written.
     pub fn new(file: File, format: FileFormat, columns: &'a [Column]) -> Result<Self> {
         let out = match format {
-            FileFormat::Jsonl => Out::Jsonl(BufWriter::new(file)),
+            FileFormat::Jsonl => {
+                let mut order = Vec::from_iter(0..columns.len());
+                order.sort_by_key(|place| columns[*place].name);
+                Out::Jsonl(BufWriter::new(file), order)
+            }
             FileFormat::Csv => {
                 let mut out = BufWriter::new(file);
                 out.write_all(csv_header(&names(columns)).as_bytes())?;
@@ -69,28 +80,44 @@ impl<'a> RowFile<'a> {
         })
     }
 
-    /// Adds a row: a JSON object with one field for each column.
+    /// Adds a row, given as names and values. Columns without a field are null, and fields without a column are left out.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn push(&mut self, row: Value) -> Result<()> {
+    pub fn push(&mut self, fields: impl IntoIterator<Item = (&'static str, Value)>) -> Result<()> {
+        let (mut row, mut row_weight, mut next) = (vec![Value::Null; self.columns.len()], VALUE_WEIGHT, 0);
+        for (name, value) in fields {
+            row_weight += name.len() + weight(&value);
+            // Most fields come in the order of the columns.
+            if let Some(place) = (next..row.len())
+                .chain(0..next)
+                .find(|place| self.columns[*place].name == name)
+            {
+                (row[place], next) = (value, place + 1);
+            }
+        }
         self.rows += 1;
         match &mut self.out {
-            Out::Jsonl(out) => {
-                let fields = self.columns.iter().map(|column| {
-                    let value = row.get(column.name).cloned().unwrap_or_default();
-                    (column.name.to_owned(), value)
-                });
-                let object = Value::Object(Map::from_iter(fields));
-                writeln!(out, "{}", sanitise_json(&object.to_string()))?;
+            Out::Jsonl(out, order) => {
+                let fields = order
+                    .iter()
+                    .map(|place| (self.columns[*place].name, &row[*place]));
+                let mut line = Vec::with_capacity(row_weight);
+                let written = serde_json::Serializer::new(&mut line).collect_map(fields);
+                written.map_err(std::io::Error::from)?;
+                writeln!(
+                    out,
+                    "{}",
+                    sanitise_json(str::from_utf8(&line).map_err(std::io::Error::other)?)
+                )?;
             }
-            Out::Csv(out) => out.write_all(csv_row(&names(self.columns), &row).as_bytes())?,
+            Out::Csv(out) => out.write_all(csv_line(&Vec::from_iter(&row)).as_bytes())?,
             Out::Parquet {
                 writer,
                 waiting,
                 bytes,
             } => {
-                *bytes += weight(&row);
+                *bytes += row_weight;
                 waiting.push(row);
                 if waiting.len() >= GROUP || *bytes >= GROUP_BYTES {
                     *bytes = 0;
@@ -107,7 +134,7 @@ impl<'a> RowFile<'a> {
     /// The file cannot be written.
     pub fn finish(self) -> Result<()> {
         match self.out {
-            Out::Jsonl(out) | Out::Csv(out) => {
+            Out::Jsonl(out, _) | Out::Csv(out) => {
                 let file = out.into_inner().map_err(|error| error.into_error())?;
                 file.sync_all()?;
             }
@@ -130,15 +157,16 @@ impl<'a> RowFile<'a> {
 /// Estimates a value's memory in bytes. The estimate is the same on every machine, because row group
 /// boundaries affect the file's digest.
 fn weight(value: &Value) -> usize {
-    64 + match value {
-        Value::String(text) => text.len(),
-        Value::Array(items) => items.iter().map(weight).sum(),
-        Value::Object(fields) => fields
-            .iter()
-            .map(|(name, field)| name.len() + weight(field))
-            .sum(),
-        Value::Null | Value::Bool(_) | Value::Number(_) => 0,
-    }
+    VALUE_WEIGHT
+        + match value {
+            Value::String(text) => text.len(),
+            Value::Array(items) => items.iter().map(weight).sum(),
+            Value::Object(fields) => fields
+                .iter()
+                .map(|(name, field)| name.len() + weight(field))
+                .sum(),
+            Value::Null | Value::Bool(_) | Value::Number(_) => 0,
+        }
 }
 
 fn names(columns: &[Column]) -> Vec<&'static str> {
@@ -178,7 +206,7 @@ fn parquet_file(file: File, columns: &[Column]) -> ParquetResult<SerializedFileW
 fn write_group(
     writer: &mut SerializedFileWriter<File>,
     columns: &[Column],
-    waiting: &mut Vec<Value>,
+    waiting: &mut Vec<Row>,
 ) -> ParquetResult<()> {
     if waiting.is_empty() {
         return Ok(());
@@ -187,7 +215,15 @@ fn write_group(
     for column in columns {
         let missing = || ParquetError::General(format!("no column for {}", column.name));
         let mut next = group.next_column()?.ok_or_else(missing)?;
-        write_column(&mut next, *column, waiting)?;
+        let name = match column.kind {
+            ColumnType::Moment => &format!("{}_nano", column.name),
+            _ => column.name,
+        };
+        let place = columns
+            .iter()
+            .position(|one| one.name == name)
+            .ok_or_else(missing)?;
+        write_column(&mut next, column.kind, waiting.iter().map(|row| &row[place]))?;
         next.close()?;
     }
     group.close()?;
@@ -195,38 +231,42 @@ fn write_group(
     Ok(())
 }
 
-fn write_column(out: &mut SerializedColumnWriter<'_>, column: Column, rows: &[Value]) -> ParquetResult<()> {
-    let name = column.name;
-    match column.kind {
+fn write_column<'a>(
+    out: &mut SerializedColumnWriter<'_>,
+    kind: ColumnType,
+    values: impl Iterator<Item = &'a Value>,
+) -> ParquetResult<()> {
+    match kind {
         ColumnType::Text => {
-            write_values::<ByteArrayType>(out, rows, |row| row.get(name)?.as_str().map(ByteArray::from))
+            write_values::<ByteArrayType>(out, values.map(|value| value.as_str().map(ByteArray::from)))
         }
-        ColumnType::Json => write_values::<ByteArrayType>(out, rows, |row| {
-            let value = row.get(name).filter(|value| !value.is_null())?;
-            Some(ByteArray::from(value.to_string().as_str()))
-        }),
-        ColumnType::Integer => write_values::<Int64Type>(out, rows, |row| row.get(name)?.as_i64()),
-        ColumnType::Flag => write_values::<BoolType>(out, rows, |row| row.get(name)?.as_bool()),
-        ColumnType::Moment => {
-            let field = format!("{name}_nano");
-            write_values::<Int64Type>(out, rows, |row| row.get(&field)?.as_i64())
+        ColumnType::Json => {
+            let json = |value: &Value| serde_json::to_vec(value).ok().filter(|_| !value.is_null());
+            write_values::<ByteArrayType>(out, values.map(|value| json(value).map(ByteArray::from)))
         }
-        ColumnType::Decimal(scale) => write_values::<FixedLenByteArrayType>(out, rows, |row| {
-            let unscaled = unscaled(row.get(name)?.as_str()?, scale)?;
-            Some(FixedLenByteArray::from(unscaled.to_be_bytes().to_vec()))
-        }),
+        ColumnType::Integer | ColumnType::Moment => write_values::<Int64Type>(out, values.map(Value::as_i64)),
+        ColumnType::Flag => write_values::<BoolType>(out, values.map(Value::as_bool)),
+        ColumnType::Decimal(scale) => {
+            let bytes = |value: &Value| Some(unscaled(value.as_str()?, scale)?.to_be_bytes().to_vec());
+            write_values::<FixedLenByteArrayType>(
+                out,
+                values.map(|value| bytes(value).map(FixedLenByteArray::from)),
+            )
+        }
     }
 }
 
 /// Writes a column's values. Nulls appear only in Parquet's definition levels.
 fn write_values<T: DataType>(
     out: &mut SerializedColumnWriter<'_>,
-    rows: &[Value],
-    value: impl Fn(&Value) -> Option<T::T>,
+    values: impl Iterator<Item = Option<T::T>>,
 ) -> ParquetResult<()> {
-    let values: Vec<Option<T::T>> = rows.iter().map(value).collect();
-    let levels: Vec<i16> = values.iter().map(|value| i16::from(value.is_some())).collect();
-    let values: Vec<T::T> = values.into_iter().flatten().collect();
+    let mut levels = Vec::new();
+    let values = Vec::from_iter(
+        values
+            .inspect(|value| levels.push(i16::from(value.is_some())))
+            .flatten(),
+    );
     out.typed::<T>().write_batch(&values, Some(&levels), None)?;
     Ok(())
 }
@@ -234,11 +274,9 @@ fn write_values<T: DataType>(
 /// Converts a decimal such as `12.5` to an integer in units of 10^-`scale`.
 fn unscaled(text: &str, scale: u8) -> Option<i128> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let scale = usize::from(scale);
-    if fraction.len() > scale {
-        return None;
-    }
-    format!("{whole}{fraction:0<scale$}").parse().ok()
+    let missing = usize::from(scale).checked_sub(fraction.len())?;
+    let digits: i128 = [whole, fraction].concat().parse().ok()?;
+    digits.checked_mul(10_i128.pow(missing as u32))
 }
 
 #[cfg(test)]
@@ -264,10 +302,12 @@ mod tests {
         let mut file = RowFile::new(File::create(&path).unwrap(), FileFormat::Parquet, &columns).unwrap();
         let count = GROUP + 1;
         for number in 0..count {
-            let row = json!({
-                "container": format!("c{number}"), "service": null, "started_nano": 1_797_750_000_000_000_007_i64,
-                "seconds": "1.000000001", "exit_code": 3, "out_of_memory": false,
-            });
+            let row = [
+                ("container", json!(format!("c{number}"))),
+                ("started_nano", json!(1_797_750_000_000_000_007_i64)),
+                ("exit_code", json!(3)),
+                ("seconds", json!("1.000000001")),
+            ];
             file.push(row).unwrap();
         }
         file.finish().unwrap();

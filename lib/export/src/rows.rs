@@ -5,14 +5,13 @@ use crate::error::{ExportError, Result};
 use crate::manifest::Manifest;
 use crate::row_file::RowFile;
 use e2l_ledger::event::Day;
-use e2l_query::Readings;
-use e2l_reader::{Endorsers, EventRecord, Source, Unproven, Verifier};
+use e2l_query::{READING_FIELDS, Readings};
+use e2l_reader::{EVENT_FIELDS, Endorsers, EventRecord, Source, Unproven, Verifier};
 use e2l_text::sanitise;
 use e2l_usage::{
     Container, Gathered, Gatherer, Interval, Key, Meter, Question, Usage, container_fields,
-    measured_fields_of, run_object, time_of,
+    measured_fields_of, run_row, time_of,
 };
-use serde_json::Value;
 use std::fs::File;
 use std::ops::RangeInclusive;
 
@@ -90,8 +89,8 @@ impl Records {
             Self::Readings(readings) => {
                 for used in readings.within(time) {
                     let mut row = used.object();
-                    row["date"] = day.to_string().into();
-                    rows.push(row)?;
+                    let fields = READING_FIELDS.iter().map(|name| (*name, row[name].take()));
+                    rows.push(fields.chain([("date", day.to_string().into())]))?;
                 }
             }
         }
@@ -113,10 +112,7 @@ async fn events<S: Source<Error = ExportError>>(
             let limits = &verifier.anchor().config_at(entry.provenance.height).limits;
             let record =
                 EventRecord::of_entry(&entry, limits, Endorsers::default()).map_err(Unproven::from)?;
-            rows.push(
-                serde_json::to_value(record)
-                    .map_err(|error| ExportError::unusable(error, "report this as a defect"))?,
-            )?;
+            rows.push(EVENT_FIELDS.iter().copied().zip(record.values()))?;
         }
     }
     Ok(())
@@ -135,7 +131,7 @@ fn runs(gathered: &Gathered, containers: &[&Container], day: Day, rows: &mut Row
     found.sort_by_key(|&(ref run, container)| (run.time, &container.id));
     found
         .iter()
-        .try_for_each(|(run, container)| rows.push(run_object(container, gathered.watch(container), run)))
+        .try_for_each(|(run, container)| rows.push(run_row(container, gathered.watch(container), run)))
 }
 
 /// Writes each container's usage on the day.
@@ -151,15 +147,14 @@ fn usage(
         let mut usage = Usage::within(period);
         gathered.add_to(&mut usage, &Key::Container, container);
         for line in usage.lines() {
-            let mut row = container_fields(container, gathered.watch(container));
-            row.insert("date".to_owned(), date.as_str().into());
-            row.extend(measured_fields_of(&line.measured, meters));
             let reasons = line
                 .reasons
                 .iter()
                 .map(|why| sanitise(&why.to_string()).into_owned());
-            row.insert("reasons".to_owned(), reasons.collect());
-            rows.push(Value::Object(row))?;
+            let row = [("date", date.as_str().into())].into_iter();
+            let row = row.chain(container_fields(container, gathered.watch(container)));
+            let row = row.chain(measured_fields_of(&line.measured, meters));
+            rows.push(row.chain([("reasons", reasons.collect())]))?;
         }
     }
     Ok(())

@@ -6,6 +6,7 @@ use e2l_ledger::proof::FinalHeader;
 use e2l_ledger::{Digest, Limits, LogEntry, Member, Provenance, Role, ValidationCode};
 use jiff::Timestamp;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// One event of the ledger. Times are nanoseconds since the Unix epoch.
@@ -73,6 +74,20 @@ macro_rules! event_fields {
         /// The field names of a serialised [`EventRecord`], in order. They are also the columns of event
         /// tables.
         pub const EVENT_FIELDS: &[&str] = &[$($name),*];
+
+        impl EventRecord {
+            /// Returns the values of [`EVENT_FIELDS`].
+            pub fn values(&self) -> [Value; EVENT_FIELDS.len()] {
+                let $event = self;
+                [$(json!($value)),*]
+            }
+
+            /// Returns the event as a line of JSON, without its line ending.
+            pub fn to_json(&self) -> String {
+                // This cannot fail: every key is text.
+                serde_json::to_string(self).unwrap_or_default()
+            }
+        }
 
         impl Serialize for EventRecord {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

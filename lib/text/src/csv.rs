@@ -7,16 +7,20 @@ use std::borrow::Cow;
 
 /// Returns the header line, with its line ending.
 pub fn csv_header(columns: &[&str]) -> String {
-    line(columns.iter().map(|column| (*column).to_owned()))
+    line(columns.iter().map(|column| Cow::Borrowed(*column)))
 }
 
-/// Returns the line of one JSON object. Strings are sanitised, `null` is empty, and arrays and objects are
-/// written as JSON.
+/// Returns the [line](csv_line) of one JSON object.
 pub fn csv_row(columns: &[&str], object: &Value) -> String {
-    line(columns.iter().map(|column| match object.get(column) {
-        None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => harmless(text).into_owned(),
-        Some(other) => sanitise_json(&other.to_string()).into_owned(),
+    csv_line(&Vec::from_iter(columns.iter().map(|column| &object[column])))
+}
+
+/// Returns a line of values. Strings are sanitised, `null` is empty, and arrays and objects are written as JSON.
+pub fn csv_line(values: &[&Value]) -> String {
+    line(values.iter().map(|value| match value {
+        Value::Null => Cow::Borrowed(""),
+        Value::String(text) => harmless(text),
+        other => sanitise_json(&other.to_string()).into_owned().into(),
     }))
 }
 
@@ -45,14 +49,14 @@ fn is_number(text: &str) -> bool {
     text.chars().all(is_part) && text.parse::<f64>().is_ok()
 }
 
-fn line(fields: impl Iterator<Item = String>) -> String {
-    let fields: Vec<String> = fields.map(|field| quote(&field)).collect();
-    format!("{}\r\n", fields.join(","))
+fn line<'a>(fields: impl Iterator<Item = Cow<'a, str>>) -> String {
+    Vec::from_iter(fields.map(quote)).join(",") + "\r\n"
 }
 
-fn quote(field: &str) -> String {
-    if field.contains([',', '"', '\n', '\r']) || field.starts_with(' ') || field.ends_with(' ') {
-        return format!("\"{}\"", field.replace('"', "\"\""));
+fn quote(field: Cow<'_, str>) -> Cow<'_, str> {
+    let is_special = |byte: u8| matches!(byte, b',' | b'"' | b'\n' | b'\r');
+    if field.bytes().any(is_special) || field.starts_with(' ') || field.ends_with(' ') {
+        return format!("\"{}\"", field.replace('"', "\"\"")).into();
     }
-    field.to_owned()
+    field
 }

@@ -18,7 +18,7 @@ mod csv;
 mod format;
 mod terminal;
 
-pub use csv::{csv_header, csv_row};
+pub use csv::{csv_header, csv_line, csv_row};
 pub use format::Format;
 pub use terminal::{
     INDENT, bytes, display_width, fit, fit_name, quoted, sanitise, sanitise_json, sanitise_message,

@@ -8,13 +8,22 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 /// Returns the number of terminal columns that `text` takes.
 pub fn display_width(text: &str) -> usize {
-    UnicodeWidthStr::width(text)
+    match is_printable_ascii(text) {
+        true => text.len(),
+        false => UnicodeWidthStr::width(text),
+    }
+}
+
+/// Most text is. This loop has no early exit, so that it is vectorised.
+fn is_printable_ascii(text: &str) -> bool {
+    text.bytes()
+        .fold(true, |all, byte| all & matches!(byte, b' '..=b'~'))
 }
 
 /// Escapes control characters, invisible characters and bidirectional overrides, which could move the cursor,
 /// change colours or reorder the line. A container's label may hold any of them.
 pub fn sanitise(text: &str) -> Cow<'_, str> {
-    if !text.chars().any(is_harmful) {
+    if is_printable_ascii(text) || !text.chars().any(is_harmful) {
         return Cow::Borrowed(text);
     }
     let mut clean = String::with_capacity(text.len() + 8);
@@ -81,7 +90,7 @@ pub fn sanitise_json(json: &str) -> Cow<'_, str> {
     // ASCII control characters need no escaping here: the serialiser has escaped those inside strings, and
     // the rest are whitespace between values.
     let is_harmful = |c: char| c >= '\u{7f}' && is_harmful(c);
-    if !json.chars().any(is_harmful) {
+    if is_printable_ascii(json) || !json.chars().any(is_harmful) {
         return Cow::Borrowed(json);
     }
     let mut clean = String::with_capacity(json.len() + 16);

@@ -90,7 +90,7 @@ pub use recording::exclusions::Excluded;
 pub use recording::key::{Filter, Key, label_days};
 pub use rows::{
     CONTAINER_FIELDS, COUNT_FIELDS, container_fields, line_object, measured_fields, measured_fields_of,
-    meter_objects, paused, quantity_fields, run_fields, run_object,
+    meter_objects, paused, quantity_fields, run_fields, run_object, run_row,
 };
 pub use runs::life::{ClockStep, End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
 pub use runs::life_events::LifeEvents;

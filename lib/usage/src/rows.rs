@@ -12,6 +12,9 @@ use e2l_ledger::event::labels::WORKLOAD;
 use e2l_reader::rfc3339;
 use serde_json::{Map, Value, json};
 
+/// A field of a row: its name and its value.
+pub type Field = (&'static str, Value);
+
 /// The names of the fields that [`container_fields`] returns, in column order.
 pub const CONTAINER_FIELDS: &[&str] = &[
     "container",
@@ -48,9 +51,13 @@ pub fn run_fields() -> Vec<&'static str> {
     [CONTAINER_FIELDS, OWN_RUN_FIELDS].concat()
 }
 
-/// Converts a run to a JSON object. A run that has not ended is shown as ending at its collector's last
-/// report.
+/// Converts a run to a JSON object.
 pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
+    Value::from_iter(run_row(container, watch, run))
+}
+
+/// Returns a run's fields. A run that has not ended is shown as ending at its collector's last report.
+pub fn run_row(container: &Container, watch: &Watch, run: &Run) -> impl Iterator<Item = Field> {
     let (end, exit_code, killed) = match run.end {
         End::Open => ("open", None, false),
         End::Unknown => ("unknown", None, false),
@@ -60,7 +67,6 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
             oom_killed,
         } => ("ended", exit_code, oom_killed),
     };
-    let mut object = container_fields(container, watch);
     let fields = [
         ("started", json!(rfc3339(run.time.from))),
         ("started_nano", run.time.from.into()),
@@ -73,8 +79,7 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
         ("out_of_memory", killed.into()),
         ("exact", run.is_exact.into()),
     ];
-    object.extend(fields.map(|(name, value)| (name.to_owned(), value)));
-    object.into()
+    container_fields(container, watch).into_iter().chain(fields)
 }
 
 /// Maximum size of the labels that each row of a container repeats, in bytes.
@@ -84,11 +89,11 @@ const LABEL_OVERHEAD: usize = 64;
 
 /// Returns the fields that describe a container and its collector. Every row repeats these fields, so their
 /// size is limited: texts are cut after 512 bytes, and `labels` is null if the labels exceed 32 KiB.
-pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Value> {
+pub fn container_fields(container: &Container, watch: &Watch) -> [Field; CONTAINER_FIELDS.len()] {
     let (placement, cut) = (container.placement(), |text: Option<&str>| {
         Value::from(text.map(beginning))
     });
-    let fields = [
+    [
         ("container", Value::from(container.id.as_str())),
         ("name", container.name().into()),
         ("service", cut(placement.service)),
@@ -99,8 +104,7 @@ pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Val
         ("host", Key::Host.value(container, watch).into()),
         ("labels", labels_object(container.labels())),
         ("collector", container.recorder.to_string().into()),
-    ];
-    Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
+    ]
 }
 
 fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value {
@@ -118,11 +122,11 @@ fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value 
 /// Converts measured usage to JSON fields. Each range becomes two fields: `NAME` with the lowest value, and
 /// `NAME_most` with the highest.
 pub fn measured_fields(used: &Measured) -> Map<String, Value> {
-    measured_fields_of(used, &Meter::ALL)
+    Map::from_iter(measured_fields_of(used, &Meter::ALL).map(|(name, value)| (name.to_owned(), value)))
 }
 
 /// Like [`measured_fields`], for a format that has only these meters.
-pub fn measured_fields_of(used: &Measured, meters: &[Meter]) -> Map<String, Value> {
+pub fn measured_fields_of(used: &Measured, meters: &[Meter]) -> impl Iterator<Item = Field> {
     let quantities = quantities(used, meters)
         .map(|(name, amount, decimals)| (name, decimal(amount, decimals.into()).into()));
     let exits = used.exits.iter();
@@ -134,11 +138,7 @@ pub fn measured_fields_of(used: &Measured, meters: &[Meter]) -> Map<String, Valu
         ("out_of_memory", used.out_of_memory.into()),
         ("open", used.open.into()),
     ];
-    Map::from_iter(
-        quantities
-            .chain(counts)
-            .map(|(name, value)| (name.to_owned(), value)),
-    )
+    quantities.chain(counts)
 }
 
 /// Returns the names of the quantities that [`measured_fields_of`] returns, in column order.

@@ -59,18 +59,30 @@ pub fn brief_gap(encoded: &[u8]) -> Result<Vec<u8>, EventError> {
 /// Formats `amount` divided by 10 to the power of `decimals` as an exact decimal number, without trailing
 /// zeros. `decimals` must be at most 38.
 pub fn decimal(amount: u128, decimals: u32) -> String {
-    let unit = 10_u128.pow(decimals);
-    let fraction = format!("{:0width$}", amount % unit, width = decimals as usize);
-    let fraction = fraction.trim_end_matches('0');
-    match fraction {
-        "" => (amount / unit).to_string(),
-        _ => format!("{}.{fraction}", amount / unit),
+    let mut digits = amount.to_string();
+    let zeros = digits.len() - digits.trim_end_matches('0').len();
+    let dropped = zeros.min(decimals as usize);
+    let fraction = decimals as usize - dropped;
+    if amount > 0 {
+        digits.truncate(digits.len() - dropped);
+        match digits.len().checked_sub(fraction) {
+            _ if fraction == 0 => {}
+            Some(whole @ 1..) => digits.insert(whole, '.'),
+            _ => digits = format!("0.{digits:0>fraction$}"),
+        }
     }
+    digits
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_decimal_has_no_needless_zeros() {
+        let texts = [0, 5, 50, 500, 1000, 1050, 50_000].map(|amount| decimal(amount, 3));
+        assert_eq!(texts, ["0", "0.005", "0.05", "0.5", "1", "1.05", "50"]);
+    }
 
     #[test]
     fn short_texts_stay_and_long_texts_stay_different() {

@@ -1,9 +1,10 @@
 //! Writes events as they come, in any format.
 
-use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Format, Layout, Terminal, csv_header, csv_row, sanitise_json};
+use crate::error::CliResult;
+use crate::output::{Cell, Format, Layout, Terminal, csv_header, sanitise_json};
 use crate::reading::event_view::EventView;
 use e2l_reader::{EVENT_FIELDS, EventRecord};
+use e2l_text::csv_line;
 use std::io::Write;
 
 /// The number of rows that are buffered before a table's column widths are fixed.
@@ -51,17 +52,17 @@ impl<W: Write> EventSink<W> {
     pub fn push(&mut self, event: &EventRecord) -> CliResult<()> {
         match self.format {
             Format::Table => self.push_row(event)?,
-            Format::Jsonl => writeln!(self.out, "{}", json(event)?)?,
+            Format::Jsonl => writeln!(self.out, "{}", sanitise_json(&event.to_json()))?,
             Format::Json => {
                 let before = if self.written == 0 { "[\n  " } else { ",\n  " };
-                write!(self.out, "{before}{}", json(event)?)?;
+                write!(self.out, "{before}{}", sanitise_json(&event.to_json()))?;
             }
             Format::Csv => {
                 if self.written == 0 {
                     self.out.write_all(csv_header(EVENT_FIELDS).as_bytes())?;
                 }
-                let object = serde_json::to_value(event).map_err(unwritable)?;
-                self.out.write_all(csv_row(EVENT_FIELDS, &object).as_bytes())?;
+                self.out
+                    .write_all(csv_line(&event.values().each_ref()).as_bytes())?;
             }
         }
         self.written += 1;
@@ -119,16 +120,4 @@ impl<W: Write> EventSink<W> {
         self.flush()?;
         Ok(self.written)
     }
-}
-
-fn json(event: &EventRecord) -> CliResult<String> {
-    let json = serde_json::to_string(event).map_err(unwritable)?;
-    Ok(sanitise_json(&json).into_owned())
-}
-
-fn unwritable(error: serde_json::Error) -> CliError {
-    CliError::usage(
-        format!("cannot write an event as JSON: {error}"),
-        "report this as a defect",
-    )
 }
