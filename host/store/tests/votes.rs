@@ -109,9 +109,9 @@ fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     files
 }
 
-fn largest(dir: &Path) -> PathBuf {
-    let files = files(dir, "sst").into_iter();
-    files.max_by_key(|path| path.metadata().unwrap().len()).unwrap()
+/// The newest may be the rest of an interrupted compaction, which nothing reads.
+fn oldest_table(dir: &Path) -> PathBuf {
+    files(dir, "sst").remove(0)
 }
 
 /// A ledger that has written table files, merged some, and begun one write-ahead log after the other.
@@ -141,10 +141,10 @@ fn a_grown_ledger_is_read_after_any_damage() {
     let damages: [(&str, bool, Damage); 5] = [
         ("nothing", true, |_| {}),
         ("a table file is gone", true, |dir| {
-            fs::remove_file(largest(dir)).unwrap();
+            fs::remove_file(oldest_table(dir)).unwrap();
         }),
         ("a table file has another content", true, |dir| {
-            fs::write(largest(dir), b"nothing of use").unwrap();
+            fs::write(oldest_table(dir), b"nothing of use").unwrap();
         }),
         ("a write-ahead log is gone", false, |dir| {
             fs::remove_file(files(dir, "log").remove(0)).unwrap();

@@ -303,7 +303,10 @@ impl Overlay {
         // `peek` suffices: `finish` updates the entry's recency.
         let (hash, head) = match self.caches.heads.peek(&key) {
             Some(known) => known.clone(),
-            None => (key.hash(), self.base.log_head(&key)?),
+            None => {
+                let hash = key.hash();
+                (hash, self.base.log_head_hashed(&key, &hash)?)
+            }
         };
         self.logs.push(BlockLog {
             key: key.clone(),

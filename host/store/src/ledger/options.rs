@@ -19,7 +19,7 @@ pub struct StoreOptions {
     /// entries needs. A block with one batch takes 1 KB, and a block with a thousand requests 500 KB. Default
     /// 8 MiB.
     pub skeleton_cache_bytes: usize,
-    /// Bytes of the Merkle map's upper levels that stay in memory once they are written. Default 64 MiB.
+    /// Bytes of the Merkle map's upper levels that stay in memory once they are written. Default 80 MiB.
     pub map_cache_bytes: usize,
     /// After this many changed keys, the changed pages of one sixteenth of the Merkle map are written. A start applies
     /// up to 16 times as many changes again. Default 8,192.
@@ -33,7 +33,7 @@ impl Default for StoreOptions {
             write_buffer_bytes: 32 << 20,
             background_jobs: 2,
             skeleton_cache_bytes: 8 << 20,
-            map_cache_bytes: 64 << 20,
+            map_cache_bytes: 80 << 20,
             map_flush_changes: 8192,
         }
     }
@@ -44,7 +44,7 @@ impl Default for StoreOptions {
 const COLUMNS: [(&str, Shape); 10] = [
     (TRANSACTIONS, Shape(20, 16, Records::Packed)),
     (LOGS, Shape(16, 8, Records::Ranged)),
-    (TX_INDEX, Shape(18, 8, Records::Keyed)),
+    (TX_INDEX, Shape(18, 8, Records::Hashes)),
     (STATE, Shape(14, 8, Records::Keyed)),
     (MAP, Shape(20, 4, Records::Hashes)),
     (BLOCKS, Shape(4, 16, Records::Appended)),
@@ -73,7 +73,7 @@ enum Records {
     Ranged,
     /// Keys are written in any order, and looked up one by one.
     Keyed,
-    /// Like `Keyed`, but the values are incompressible.
+    /// Like `Keyed`, but the records are incompressible.
     Hashes,
 }
 

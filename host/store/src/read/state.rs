@@ -48,7 +48,11 @@ impl View {
     /// # Errors
     /// The database cannot be read. The value is not the one that the state root commits to.
     pub fn get(&self, key: &StateKey) -> Result<Option<Vec<u8>>, StoreError> {
-        let Some(committed) = self.digest(&key.hash())? else {
+        self.get_hashed(key, &key.hash())
+    }
+
+    fn get_hashed(&self, key: &StateKey, hash: &Digest) -> Result<Option<Vec<u8>>, StoreError> {
+        let Some(committed) = self.digest(hash)? else {
             return Ok(None);
         };
         match self.read(STATE, key.as_bytes())? {
@@ -108,7 +112,18 @@ impl View {
     /// # Errors
     /// As [`Self::get`].
     pub fn log_head(&self, log: &StateKey) -> Result<LogHead, StoreError> {
-        let head = self.get(log)?.map(|value| LogHead::decode(&value)).transpose();
+        self.log_head_hashed(log, &log.hash())
+    }
+
+    /// Like [`Self::log_head`], for a caller that has the key's `hash`.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub fn log_head_hashed(&self, log: &StateKey, hash: &Digest) -> Result<LogHead, StoreError> {
+        let head = self
+            .get_hashed(log, hash)?
+            .map(|value| LogHead::decode(&value))
+            .transpose();
         head.map(Option::unwrap_or_default).map_err(|error| {
             let name = format!("log {}", String::from_utf8_lossy(log.local()));
             self.database().corrupt(STATE, name, error)

@@ -158,7 +158,8 @@ impl<M: MerkleMap + ?Sized> Updater<'_, M> {
             let nibble = nibble(&changes[0].0, depth);
             let slot = usize::from(nibble);
             self.path.push(nibble);
-            slots.nodes[slot] = self.apply(slots.nodes[slot], &mut slots.pages[slot], changes)?;
+            let node = self.apply(slots.node(slot), &mut slots.pages[slot], changes)?;
+            slots.set(slot, node);
             self.path.pop();
         }
         Ok(())
@@ -181,7 +182,7 @@ impl<M: MerkleMap + ?Sized> Updater<'_, M> {
         let mut slots = Slots::default();
         match node {
             Node::Empty => {}
-            Node::Leaf(key, _) => slots.nodes[usize::from(nibble(&key, self.path.len()))] = node,
+            Node::Leaf(key, _) => slots.set(usize::from(nibble(&key, self.path.len())), node),
             Node::Inner(hash) => {
                 let old = PageRef {
                     hash,
@@ -191,7 +192,7 @@ impl<M: MerkleMap + ?Sized> Updater<'_, M> {
             }
         }
         self.apply_to_slots(&mut slots, changes)?;
-        let top = Node::over(&slots.nodes);
+        let top = slots.top();
         match (node, top) {
             (_, Node::Inner(_)) => *page = Some(Arc::new(slots.take_page())),
             (Node::Inner(_), _) => self.removed.push(self.path.clone()),

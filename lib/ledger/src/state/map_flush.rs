@@ -5,7 +5,7 @@ use super::map_page::{MapPage, PageRef, Slots};
 use std::sync::Arc;
 
 /// Estimated memory of a page beside its slots, in bytes.
-const PAGE_OVERHEAD: usize = 80;
+const PAGE_OVERHEAD: usize = size_of::<MapPage>() + 40;
 
 /// Receives a page to store, with its path.
 type Write<'a> = dyn FnMut(&[u8], &MapPage) + 'a;
@@ -72,7 +72,7 @@ impl MapPage {
         own.pages[index] = self
             .child(index)
             .and_then(|child| child.flush(&[slot], max_bytes, write).page);
-        stored.nodes[index] = own.nodes[index];
+        stored.set(index, own.node(index));
         (own.into_root(), stored.into_root().flush(&[], usize::MAX, write))
     }
 }

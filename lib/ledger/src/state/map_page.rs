@@ -23,18 +23,9 @@ impl Node {
         }
     }
 
-    /// Combines adjacent slots into one subtree. Their number must be a power of two.
-    pub(super) fn over(slots: &[Self]) -> Self {
-        let halves = match slots {
-            [slot] => return *slot,
-            [Self::Empty, Self::Empty] => return Self::Empty,
-            [left, right] => (*left, *right),
-            _ => {
-                let (left, right) = slots.split_at(slots.len() / 2);
-                (Self::over(left), Self::over(right))
-            }
-        };
-        match halves {
+    /// Combines two adjacent subtrees.
+    fn over(left: Self, right: Self) -> Self {
+        match (left, right) {
             (Self::Empty, only @ (Self::Empty | Self::Leaf(..))) | (only @ Self::Leaf(..), Self::Empty) => {
                 only
             }
@@ -71,12 +62,27 @@ pub struct MapPage {
     /// A bit for each slot that has a page below it.
     child_slots: u16,
     is_stored: bool,
+    quarters: Quarters,
+}
+
+/// The slots in a quarter of a page.
+const QUARTER: usize = 4;
+
+/// For each quarter of a page, its hash if that is known and it has several leaves; otherwise zero. A change to one slot
+/// of a full page then takes 6 hashes instead of 15.
+type Quarters = [Digest; 4];
+
+impl Drop for MapPage {
+    fn drop(&mut self) {
+        self.prefetch_children();
+    }
 }
 
 /// A page that is being changed.
 #[derive(Default)]
 pub(super) struct Slots {
-    pub(super) nodes: [Node; 16],
+    nodes: [Node; 16],
+    quarters: Quarters,
     /// The pages of the inner nodes, where they are in memory.
     pub(super) pages: [Option<Arc<MapPage>>; 16],
 }
@@ -84,10 +90,50 @@ pub(super) struct Slots {
 impl Slots {
     /// Fills empty slots with those of a page. This works in place, because slots take more than a kilobyte.
     pub(super) fn load(&mut self, page: &MapPage) {
-        page.fill(&mut self.nodes);
+        page.prefetch_children();
+        self.load_nodes(page);
         for (slot, child) in set_bits(page.child_slots).zip(&page.children) {
             self.pages[slot].clone_from(&child.page);
         }
+    }
+
+    fn load_nodes(&mut self, page: &MapPage) {
+        for (slot, (key, value)) in set_bits(page.leaf_slots).zip(&page.leaves) {
+            self.nodes[slot] = Node::Leaf(*key, *value);
+        }
+        for (slot, child) in set_bits(page.child_slots).zip(&page.children) {
+            self.nodes[slot] = Node::Inner(child.hash);
+        }
+        self.quarters = page.quarters;
+    }
+
+    pub(super) fn node(&self, slot: usize) -> Node {
+        self.nodes[slot]
+    }
+
+    pub(super) fn set(&mut self, slot: usize, node: Node) {
+        (self.nodes[slot], self.quarters[slot / QUARTER]) = (node, Digest::ZERO);
+    }
+
+    /// Combines the `width` slots from `first` on into one subtree. `width` must be a power of two that divides `first`.
+    fn subtree(&mut self, first: usize, width: usize) -> Node {
+        let quarter = first / QUARTER;
+        if width == 1 {
+            return self.nodes[first];
+        } else if width == QUARTER && self.quarters[quarter] != Digest::ZERO {
+            return Node::Inner(self.quarters[quarter]);
+        }
+        let half = width / 2;
+        let node = Node::over(self.subtree(first, half), self.subtree(first + half, half));
+        if let (QUARTER, Node::Inner(hash)) = (width, node) {
+            self.quarters[quarter] = hash;
+        }
+        node
+    }
+
+    /// Combines all slots into one subtree.
+    pub(super) fn top(&mut self) -> Node {
+        self.subtree(0, self.nodes.len())
     }
 
     /// Returns the slots of a page.
@@ -122,13 +168,14 @@ impl Slots {
             leaf_slots,
             child_slots,
             is_stored: false,
+            quarters: self.quarters,
         }
     }
 
     /// Returns the page as the root of a map.
     pub(super) fn into_root(mut self) -> PageRef {
         PageRef {
-            hash: Node::over(&self.nodes).hash(),
+            hash: self.top().hash(),
             page: Some(Arc::new(self.take_page())),
         }
     }
@@ -151,33 +198,28 @@ impl MapPage {
         }
     }
 
-    /// Writes the page's nodes into empty slots.
-    fn fill(&self, nodes: &mut [Node; 16]) {
-        for (slot, (key, value)) in set_bits(self.leaf_slots).zip(&self.leaves) {
-            nodes[slot] = Node::Leaf(*key, *value);
-        }
-        for (slot, child) in set_bits(self.child_slots).zip(&self.children) {
-            nodes[slot] = Node::Inner(child.hash);
-        }
+    /// Loads the reference counts of the pages below into the processor's cache. These loads overlap, whereas changing
+    /// the counts would wait for each cache miss in turn.
+    fn prefetch_children(&self) {
+        let pages = self.children.iter().filter_map(|child| child.page.as_ref());
+        std::hint::black_box(pages.map(Arc::strong_count).min());
     }
 
     /// Appends the sibling hashes on the path to `slot`, from the top down. Returns the node at which the
     /// path ends.
     pub(super) fn prove(&self, slot: usize, siblings: &mut Vec<Digest>) -> Node {
-        let mut nodes = [Node::Empty; 16];
-        self.fill(&mut nodes);
-        let mut width = nodes.len();
-        let around = |slot: usize, width: usize| &nodes[slot / width * width..][..width];
+        let mut slots = Slots::default();
+        slots.load_nodes(self);
+        let mut width = slots.nodes.len();
         loop {
-            let mut held = around(slot, width)
-                .iter()
-                .filter(|node| !matches!(node, Node::Empty));
+            let around = &slots.nodes[slot / width * width..][..width];
+            let mut held = around.iter().filter(|node| !matches!(node, Node::Empty));
             match (held.next(), held.next()) {
                 (None, _) => return Node::Empty,
                 (Some(only), None) if width == 1 || matches!(only, Node::Leaf(..)) => return *only,
                 _ => width /= 2,
             }
-            siblings.push(Node::over(around(slot ^ width, width)).hash());
+            siblings.push(slots.subtree((slot ^ width) / width * width, width).hash());
         }
     }
 
@@ -251,11 +293,9 @@ impl MapPage {
             *slots.nodes.get_mut(usize::from(slot))? = node;
             bytes = rest;
         }
-        let top = Node::over(&slots.nodes);
-        (top.hash() == *hash && (path.is_empty() || matches!(top, Node::Inner(_)))).then(|| Self {
-            is_stored: true,
-            ..slots.take_page()
-        })
+        let (top, mut page) = (slots.top(), slots.take_page());
+        page.is_stored = true;
+        (top.hash() == *hash && (path.is_empty() || matches!(top, Node::Inner(_)))).then_some(page)
     }
 }
 
