@@ -9,6 +9,7 @@ mod execution;
 mod governance;
 mod invoices;
 mod large_outputs;
+mod large_projects;
 mod outlook;
 mod preparations;
 mod price_lists;

@@ -1,8 +1,9 @@
 //! Zero-copy validation of an encoded event. The events contract only stores the bytes, so it saves fuel by
 //! not decoding them.
 
-use crate::event::{EventError, EventKind, Observation, VERSION, check_parameters};
+use crate::event::{Event, EventError, EventKind, Observation, VERSION, check_parameters};
 use crate::subject::Subject;
+use std::collections::BTreeMap;
 
 /// A validated, borrowed view of an encoded event, with the fields that `createEvent` needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +110,33 @@ impl<'a> EventRef<'a> {
         let Attributes { mut rest, left } = self.attributes;
         let mut pairs = (0..left).map_while(|_| Some((rest.prefixed()?, rest.prefixed()?)));
         std::str::from_utf8(pairs.find(|(key, _)| *key == name.as_bytes())?.1).ok()
+    }
+
+    /// Decodes the event, with only the attributes whose names `keeps` accepts.
+    ///
+    /// # Errors
+    /// None occurs, because the event was validated.
+    pub fn to_event(&self, keeps: impl Fn(&str) -> bool) -> Result<Event, EventError> {
+        let (mut all, mut attributes) = (self.attributes, BTreeMap::new());
+        for (name, value) in all.by_ref().filter(|(name, _)| keeps(name)) {
+            attributes.insert(name.to_owned(), value.to_owned());
+        }
+        let rest = borsh::from_slice(&all.rest.bytes[all.rest.at..]);
+        let (scope, time, time_nano, received_nano, sequence, observation, facts) =
+            rest.map_err(|error| EventError::Encoding(error.to_string()))?;
+        Ok(Event {
+            kind: self.kind,
+            action: self.action.to_owned(),
+            actor_id: self.actor_id.to_owned(),
+            attributes,
+            scope,
+            time,
+            time_nano,
+            received_nano,
+            sequence,
+            observation,
+            facts,
+        })
     }
 
     /// Returns the offset and the length of the subject's id in the encoded event, in bytes.

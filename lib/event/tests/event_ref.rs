@@ -103,6 +103,7 @@ fn the_id_is_found_in_the_encoding() {
     for event in events() {
         let bytes = event.encode();
         if let Some(Ok(glance)) = EventRef::of(&bytes) {
+            assert_eq!(glance.to_event(|_| true), Event::decode(&bytes));
             let (from, length) = glance.id_span();
             let (from, length) = (from as usize, length as usize);
             assert_eq!(&bytes[from..from + length], event.actor_id.as_bytes());

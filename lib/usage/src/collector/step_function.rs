@@ -74,6 +74,9 @@ impl StepFunction {
 
     /// Integrates the amount over `time`. An amount above `cap` counts as `cap`.
     pub fn capped_sum(&self, time: &Range<u64>, cap: u64) -> u128 {
+        if self.steps.len() < 2 {
+            return times(self.step_at(0).1.amount.min(cap), time.end - time.start);
+        }
         let until = |moment: u64| {
             let (place, step) = self.step_at(moment);
             self.capped_before(place, cap) + times(step.amount.min(cap), moment - step.since)

@@ -11,7 +11,7 @@ use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes that can change, and so are stored for a container's later events too. All other attributes
 /// only repeat those of its first event.
-const CHANGING: [&str; 11] = [
+pub(super) const CHANGING: [&str; 11] = [
     "name",
     "exitCode",
     ALIVE,
@@ -90,13 +90,23 @@ impl DayEvents {
         container.skipped += self.skipped;
     }
 
+    /// Returns whether an event only repeats the stored description, but for its [`CHANGING`] attributes.
+    pub(super) fn is_repeated_by(&self, kind: EventKind, action: &str, has_new_labels: bool) -> bool {
+        self.is_described
+            && kind == EventKind::Container
+            && Action::of(action) != Action::Relabel
+            && !has_new_labels
+    }
+
     /// Adds an event if usage needs it. Returns the growth of the stored events, in bytes.
     pub fn push(&mut self, mut event: Event) -> u64 {
         let (before, is_of_container) = (self.events.len(), event.kind == EventKind::Container);
         let is_probe = is_of_container && is_probe(&event.action);
-        let describes_again =
-            Action::of(&event.action) == Action::Relabel || event.attributes.contains_key(LABELS_FROM);
-        if self.is_described && is_of_container && !describes_again {
+        if self.is_repeated_by(
+            event.kind,
+            &event.action,
+            event.attributes.contains_key(LABELS_FROM),
+        ) {
             event
                 .attributes
                 .retain(|name, _| CHANGING.contains(&name.as_str()));

@@ -1,11 +1,12 @@
 //! Summarises the actors' event logs of one day, by container.
 
-use super::events::DayEvents;
+use super::events::{CHANGING, DayEvents};
 use crate::collector::recorder::Recorder;
 use crate::interval::limit_probe;
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::attributes::LABELS_FROM;
 use e2l_ledger::event::report::{Heartbeat, Inventory};
-use e2l_ledger::event::{Event, Subject};
+use e2l_ledger::event::{Event, EventRef, Subject};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{LogHead, Member};
 use e2l_reader::{ENTRY_BYTES, Summary, Unproven};
@@ -41,10 +42,16 @@ impl Summary for DaySummary {
     const NAME: &str = "day-3";
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
-        let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let collectors = self.recorders.len();
         let recorder = self.number_of(&entry.provenance.sender);
         let mut grown = 2 * ENTRY_BYTES * (self.recorders.len() - collectors) as u64;
+        // Most events only repeat their container's labels, which then need not be decoded.
+        let glance = EventRef::of(&entry.value).and_then(Result::ok);
+        let event = match glance.filter(|event| self.repeats_description(recorder, event)) {
+            Some(event) => event.to_event(|name| CHANGING.contains(&name))?,
+            None => Event::decode(&entry.value)?,
+        };
+        let event = limit_probe(event, entry.provenance.block_time_nano);
         // A collector that cannot reach its container engine takes no inventory. Its heartbeats then list
         // what was running.
         let unconfirmed = Heartbeat::of(&event).unwrap_or_default().unconfirmed;
@@ -126,6 +133,14 @@ impl DaySummary {
         *self.numbers.entry(recorder).or_insert_with_key(|recorder| {
             self.recorders.push(recorder.clone());
             self.recorders.len() - 1
+        })
+    }
+
+    fn repeats_description(&self, recorder: u32, event: &EventRef<'_>) -> bool {
+        let place = self.places.get(&(recorder, event.actor_id.to_owned()));
+        let known = place.and_then(|place| self.recordings.get(*place));
+        known.is_some_and(|known| {
+            known.is_repeated_by(event.kind, event.action, event.attribute(LABELS_FROM).is_some())
         })
     }
 

@@ -1,6 +1,7 @@
 //! Finds all containers of a period in the actors' daily logs, and caches each day's totals.
 
 use super::gatherer::{Gatherer, Question};
+use super::histories::MANY_HISTORIES;
 use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::days::summary::{DaySummary, is_container};
@@ -22,10 +23,10 @@ const VERSION: u32 = 3;
 /// The number of days that are read concurrently, so that the peer prepares the next days while we process
 /// one.
 pub(super) const DAYS_AT_ONCE: usize = 3;
-/// Fewer histories than this are always read one by one.
-const MANY_HISTORIES: u64 = 1000;
-/// The number of events in daily logs that cost about as much to read as one history. Their totals are cached, too.
-const EVENTS_PER_HISTORY: u64 = 20;
+/// The number of events in daily logs that cost about as much to read as one history.
+const EVENTS_PER_HISTORY: u64 = 8;
+/// The totals of more listed containers than this always come from daily logs, which need far less memory.
+const MOST_HISTORIES: u64 = 100_000;
 
 /// For each day, the actors whose logs of that day are read.
 type Days = BTreeMap<Day, BTreeSet<String>>;
@@ -71,7 +72,7 @@ impl<S: Source> Gatherer<'_, S> {
                 let first = self.verifier.first_of_log(self.chaincode, &log, 1).await.ok()?;
                 // The request for a day costs as much as that for a history.
                 events += EVENTS_PER_HISTORY + first.proof.head.length;
-                if events > EVENTS_PER_HISTORY * listed.count() {
+                if events > EVENTS_PER_HISTORY * listed.count() && listed.count() <= MOST_HISTORIES {
                     return None;
                 }
             }

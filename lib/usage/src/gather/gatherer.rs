@@ -418,14 +418,15 @@ impl<'a, S: Source> Gatherer<'a, S> {
                 None => self.memory.reset(),
             }
         }
-        let (mut containers, others) = found.split(|one| one.is_whole() && !one.needs_history());
+        let (mut containers, mut others) = found.split(|one| one.is_whole() && !one.needs_history());
         self.memory.charge(found.size())?;
         // Ids from an index belong to recorded containers. Ids from an inventory may be invented, so check
         // those.
-        let others = match &lists {
-            Some(_) => others,
-            None => self.recorded(others).await?,
-        };
+        if lists.is_none() {
+            others = self.recorded(others).await?;
+        } else if self.up_to.is_none() {
+            containers.extend(self.finished_of_owner(question, &mut others).await?);
+        }
         containers.extend(self.histories(others).await?);
         Ok(Read {
             watches: self.watches(&found.recorders, &containers).await?,

@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_UNCHECKED_IDS: usize = 500;
 /// The number of index entries that cost about as much to read as one lookup of an id.
 const LISTED_PER_ID: u64 = 16;
+/// Fewer histories than this are always read one by one.
+pub(super) const MANY_HISTORIES: u64 = 1000;
 /// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
 /// The actions that affect a container's usage.

@@ -3,7 +3,8 @@
 //! A [`Gatherer`](gatherer::Gatherer) answers a question in three steps:
 //!
 //! 1. It finds the containers: in the events contract's [`indexes`], or else in the period's [`daily_logs`].
-//!    The totals of very many listed containers are also cheaper to get from the daily logs.
+//!    The totals of very many listed containers are also cheaper to get from the daily logs, and a large project's
+//!    finished containers from the log of its owner.
 //! 2. It reads the [`histories`] of the containers that still lack events, skipping [`routine_events`].
 //! 3. It reads their collectors' reports into [`watches`].
 //!

@@ -1,18 +1,22 @@
 //! Reads a project's containers from one range of its owner's log (docs/spec/billing.md, "What is read").
 
 use super::gatherer::{Gatherer, Question, Read, Route};
-use super::histories::AT_ONCE;
+use super::histories::{AT_ONCE, MANY_HISTORIES};
 use super::indexes::FILED_WITHIN;
 use super::sorter::{Sorted, Sorter};
+use crate::collector::recorder::Recorder;
 use crate::days::period::PeriodContainers;
 use crate::interval::DAY;
+use crate::recording::container::Container;
 use crate::recording::key::Filter;
+use crate::recording::reused_ids::can_be_reused;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Owner;
 use e2l_ledger::event::{EventError, EventRef, Subject};
 use e2l_ledger::proof::ConfigVersion;
 use e2l_reader::{BlockBound, ENTRY_BYTES, Holes, Source, Surroundings, Unproven, actor_of};
 use futures::{StreamExt, TryStreamExt};
+use std::collections::BTreeSet;
 
 /// Returns the time of the first block that can concern a period from `since_nano` on. A running container is restated
 /// every day, its collector's clock may be a day ahead, and one day is spare.
@@ -121,6 +125,41 @@ impl<S: Source> Gatherer<'_, S> {
         }))
     }
 
+    /// Moves the finished containers of a whole project from `wanted` to the result. In the owner's log, their events cost
+    /// half of what their histories would.
+    pub(super) async fn finished_of_owner(
+        &self,
+        question: Question<'_>,
+        wanted: &mut BTreeSet<(Recorder, String)>,
+    ) -> Result<Vec<Container>, S::Error> {
+        let owner = question.of.and_then(Filter::whole_owner);
+        let Some(owner) =
+            owner.filter(|_| self.route == Route::Indexes && wanted.len() as u64 >= MANY_HISTORIES)
+        else {
+            return Ok(Vec::new());
+        };
+        let (mut finished, since) = (Vec::new(), question.period.from);
+        for actor in BTreeSet::from_iter(wanted.iter().map(|(recorder, _)| recorder.actor.clone())) {
+            let mut sorter = Sorter::new(self, question, &owner, true, true);
+            self.each_in_range(&owner.log(&actor), since, Holes::Refused, |entry| {
+                sorter.add(entry)
+            })
+            .await?;
+            if sorter.is_overtaken || !self.is_kept_by_each_contract(&sorter.heights) {
+                continue;
+            }
+            // The owner's log lacks health checks, which shorten uncertain times, and other containers with the same id.
+            let is_final = |one: &Container| {
+                one.is_over() && one.uncertain_times().is_empty() && !can_be_reused(&one.id)
+            };
+            let found = sorter.finish()?.containers.into_iter();
+            finished.extend(
+                found.filter(|one| is_final(one) && wanted.remove(&(one.recorder.clone(), one.id.clone()))),
+            );
+        }
+        Ok(finished)
+    }
+
     /// Returns for each filter the time after which its owner's log has all that `actor` records. Up to then, release
     /// 0.1.0 has recorded its containers, or filed them.
     ///
@@ -159,8 +198,9 @@ impl<S: Source> Gatherer<'_, S> {
         };
         let same = versions.chunk_by(|one, next| digest(one) == digest(next));
         let starts = same.filter_map(|same| Some(same.first()?.from));
-        let starts =
-            Vec::from_iter(starts.filter(|from| Some(from) > heights.first() && Some(*from) <= self.up_to));
+        let starts = Vec::from_iter(
+            starts.filter(|from| Some(from) > heights.first() && *from <= self.visible().height),
+        );
         let ends = starts.iter().skip(1).chain([&u64::MAX]);
         starts.iter().zip(ends).all(|(from, to)| {
             let next = heights.get(heights.partition_point(|height| height < from));
