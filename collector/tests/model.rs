@@ -145,7 +145,7 @@ impl<'a> World<'a> {
 
     fn check(&self, seed: u64) {
         let verifier = ledger::verifier(&self.collector.state.ledger);
-        let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+        let gatherer = Gatherer::new(&verifier, "eventdb", None);
         let period = Interval::new(BEGINNING - DAY, BEGINNING + self.engine.steady + DAY);
         let question = Question {
             period,
@@ -207,7 +207,7 @@ impl<'a> World<'a> {
     fn measured(&self, route: Route, read_since: i64, since: i64) -> Measured {
         let ledger = &self.collector.state.ledger;
         let (verifier, shop) = (ledger::verifier(ledger), Filter::parse("project=shop").unwrap());
-        let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {})
+        let gatherer = Gatherer::new(&verifier, "eventdb", None)
             .up_to(ledger.height)
             .by(route);
         let question = Question {

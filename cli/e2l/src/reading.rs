@@ -7,7 +7,6 @@ pub(crate) mod events_contract;
 pub(crate) mod gaps;
 pub(crate) mod history;
 pub(crate) mod lookup;
-pub(crate) mod progress;
 #[cfg(test)]
 pub(crate) mod sample_event;
 pub(crate) mod swarm_check;

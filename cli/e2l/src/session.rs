@@ -5,6 +5,7 @@ pub(crate) mod request;
 
 use crate::error::{CliError, CliResult};
 use crate::files::checkpoint;
+use crate::output::progress;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::settings::{IdentitySource, Settings, network_flag};
@@ -198,7 +199,7 @@ impl Session {
         self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
     }
 
-    /// Applies the read limit to a verifier. If `--checkpoint` is set, the verifier also refuses answers that
+    /// Gives a verifier the read limit and a progress bar. If `--checkpoint` is set, the verifier also refuses answers that
     /// are older than the checkpoint or belong to another chain.
     ///
     /// # Errors
@@ -207,7 +208,7 @@ impl Session {
         &self,
         verifier: e2l_reader::Verifier<S>,
     ) -> CliResult<e2l_reader::Verifier<S>> {
-        let verifier = verifier.within(self.read_limit);
+        let verifier = verifier.within(self.read_limit).reporting(progress::reading());
         Ok(match self.last_checkpoint()? {
             Some(checkpoint) => verifier.since(checkpoint),
             None => verifier,
@@ -235,6 +236,7 @@ impl Session {
         Verifier::new(self.client.clone(), Arc::clone(&self.anchor))
             .believing()
             .within(self.read_limit)
+            .reporting(progress::reading())
     }
 
     /// Returns the trust anchor: the genesis, and the configuration changes verified so far.

@@ -85,7 +85,7 @@ fn main() {
                 sum_by: Some(&Key::Project),
             };
             let verifier = hosting.verifier(&hosting);
-            let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None, &|_, _, _| {});
+            let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None);
             block_on(gatherer.gather(question)).unwrap().usage(&Key::Project)
         });
         println!(

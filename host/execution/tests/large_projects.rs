@@ -9,6 +9,7 @@ use e2l_reader::{Source, Unproven};
 use e2l_usage::{DAY, Filter, Interval, Key};
 use futures::executor::block_on;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 
 /// Counts the requests for containers' histories.
 struct Counting<'a>(&'a Hosting, AtomicUsize);
@@ -74,10 +75,26 @@ fn a_large_project_has_the_usage_and_the_runs_that_it_has_among_all() {
 
         let mut runs = block_on(reader(&all).run_rows(period, None)).unwrap();
         runs.retain(|run| run["project"] == "shop");
+        let progress = Arc::new(Mutex::new(Vec::new()));
+        let noted = Arc::clone(&progress);
+        let alone = alone.reporting(Arc::new(move |unit, done, all| {
+            noted.lock().unwrap().push((unit, done == all))
+        }));
         assert_eq!(
             block_on(reader(&alone).run_rows(period, Some(&shop))).unwrap(),
             runs
         );
         assert!(alone.source().1.load(Ordering::Relaxed) < 10);
+        let mut progress = progress.lock().unwrap();
+        progress.dedup();
+        assert_eq!(
+            *progress,
+            [
+                ("event", false),
+                ("event", true),
+                ("container", false),
+                ("container", true)
+            ]
+        );
     });
 }

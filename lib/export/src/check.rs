@@ -183,7 +183,7 @@ async fn verify_day(
             Some(read) => read,
             None => {
                 let verifier = Verifier::new(source, Arc::clone(&anchor));
-                let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
+                let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None);
                 let records =
                     Records::read(&gatherer.finding_unconfirmed(file.rules > 1), manifest, &days).await?;
                 last_read.insert(Read {

@@ -102,7 +102,7 @@ impl Export {
         let chaincode = self.manifest.chaincode.clone();
         let update = Update {
             verifier,
-            shared: &Gatherer::new(&reader, &chaincode, options.shelf, &|_, _, _| {}),
+            shared: &Gatherer::new(&reader, &chaincode, options.shelf),
             chaincode: &chaincode,
             table: self.manifest.rows_of,
             options,
@@ -177,7 +177,7 @@ struct Update<'a> {
 
 impl Update<'_> {
     async fn run(&self, manifest: &mut Manifest, mut progress: impl FnMut(u64, u64)) -> Result<usize> {
-        let gatherer = Gatherer::new(self.verifier, self.chaincode, None, &|_, _, _| {});
+        let gatherer = Gatherer::new(self.verifier, self.chaincode, None);
         let mut with_events = gatherer
             .days_with_events(manifest.recorded_by.as_deref())
             .await?

@@ -127,13 +127,7 @@ impl<'a> Windows<'a> {
                 std::fs::create_dir_all(path).map_err(|error| ExportError::file("create", path, error))?;
                 let source = ExportSource::of_peers(self.verifier.source().clone(), Some(path.clone()));
                 let verifier = self.verifier.of(source.compressed());
-                read(&Gatherer::new(
-                    &verifier,
-                    &manifest.chaincode,
-                    None,
-                    &|_, _, _| {},
-                ))
-                .await?
+                read(&Gatherer::new(&verifier, &manifest.chaincode, None)).await?
             }
         };
         Ok(Window {

@@ -29,7 +29,7 @@ impl<'a, S: Source> Reader<'a, S> {
     }
 
     pub(crate) fn gatherer(&self) -> Gatherer<'a, S> {
-        Gatherer::new(self.verifier, EVENTS_CONTRACT, self.cache, &|_, _, _| {})
+        Gatherer::new(self.verifier, EVENTS_CONTRACT, self.cache)
     }
 
     /// Returns the fetcher of one tariff's messages and containers.

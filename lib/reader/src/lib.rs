@@ -36,7 +36,8 @@ pub use member_name::{actor_of, is_by, is_sender};
 pub use read_limit::{ENTRY_BYTES, MemoryUse, decoded_size};
 pub use unproven::Unproven;
 pub use verify::{
-    Answers, BlockBound, Chained, Checkpoint, Heights, Holes, LogPages, LogRead, Page, RecordingSource,
-    SHORT_LOGS_AT_ONCE, SeenLog, SeenLogs, SenderPlace, SentBlock, SentCode, SentHead, SharedPages, Source,
-    Summary, Surroundings, VerifiedCache, Verifier, actors_of, learn_changes, learn_changes_from,
+    Answers, BlockBound, Chained, Checkpoint, Heights, Holes, LogPages, LogRead, OnProgress, Page,
+    RecordingSource, SHORT_LOGS_AT_ONCE, SeenLog, SeenLogs, SenderPlace, SentBlock, SentCode, SentHead,
+    SharedPages, Source, Summary, Surroundings, VerifiedCache, Verifier, actors_of, learn_changes,
+    learn_changes_from,
 };

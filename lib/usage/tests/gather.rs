@@ -104,7 +104,7 @@ fn events(life: &Life) -> Vec<Event> {
 
 fn lines(ledger: &Ledger, shelf: Option<&dyn VerifiedCache>, question: Question<'_>) -> (Vec<Line>, u64) {
     let verifier = verifier(ledger);
-    let gatherer = Gatherer::new(&verifier, "eventdb", shelf, &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, "eventdb", shelf);
     let gathered = futures::executor::block_on(gatherer.gather(question)).unwrap();
     let doubled = gathered.doubled;
     (gathered.usage(&Key::Service).lines(), doubled)
@@ -255,7 +255,7 @@ fn what_runs_is_the_last_whole_inventory_and_the_events_after_it() {
     ledger.record("c3", &minute(4, 86_400)[1]);
     ledger.record("c3", &minute(4, 0)[2]);
     let verifier = verifier(&ledger);
-    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, "eventdb", None);
     let now = futures::executor::block_on(gatherer.running(2, None)).unwrap();
     let ids: Vec<&String> = now.containers.iter().map(|one| &one.id).collect();
     assert_eq!(ids, [&lives[2][0].actor_id, &lives[3][0].actor_id]);
@@ -373,7 +373,7 @@ fn a_newer_heartbeat_does_not_prolong_a_run_whose_end_is_withheld() {
     });
     let (truth, _) = lines(&old, None, asked(0, None));
     let mixed = verifier(&Ledger::default()).of(Mixed(old, new));
-    let gatherer = Gatherer::new(&mixed, "eventdb", None, &|_, _, _| {});
+    let gatherer = Gatherer::new(&mixed, "eventdb", None);
     let gathered = futures::executor::block_on(gatherer.gather(asked(0, None))).unwrap();
     assert_eq!((truth.len(), gathered.usage(&Key::Service).lines()), (1, truth));
 }
@@ -388,7 +388,7 @@ fn a_search_finds_a_name_that_only_a_rename_mentions() {
     let mut ledger = Ledger::default();
     ledger.record("one", &renamed);
     let verifier = verifier(&ledger);
-    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, "eventdb", None);
     let lookup = futures::executor::block_on(gatherer.lookup("unseen", None, None)).unwrap();
     assert_eq!(lookup.meaning(), Meaning::Name(vec![renamed.actor_id]));
 }
@@ -431,7 +431,7 @@ fn labels_that_are_recorded_later_move_no_container_into_a_project() {
     let mut ledger = Ledger::default();
     life.iter().for_each(|event| ledger.record("c1", event));
     let verifier = verifier(&ledger);
-    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, "eventdb", None);
     let gathered = futures::executor::block_on(gatherer.gather(asked(0, None))).unwrap();
     let container = &gathered.containers[0];
     assert_eq!(

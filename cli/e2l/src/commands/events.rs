@@ -5,6 +5,7 @@ mod id_prefix;
 mod of_container;
 
 use crate::error::{CliError, CliResult};
+use crate::output::progress::Progress;
 use crate::output::{Terminal, parse_moment, stamp};
 use crate::reading::event_sink::EventSink;
 use crate::reading::event_view::{EventView, Lines};
@@ -22,7 +23,7 @@ use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use id_prefix::{IdKind, UniquePrefix};
-use std::io::{BufWriter, Write};
+use std::io::{BufWriter, IsTerminal, Write};
 use std::time::Duration;
 
 /// With `--follow --until`: how long to wait for one more block after the last on-time event could have
@@ -185,18 +186,28 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         }
         request.from_height = session.client().final_height().await? + 1;
     }
+    // Only a read of all blocks from one height on can take long.
+    let blocks = match listed_up_to.is_none() && args.limit.is_none() {
+        true => session.client().final_height().await?,
+        false => 0,
+    };
     let stream = match listed_up_to {
         Some(height) => of_container::events(session, request, height).await?,
         None => session.events(request, !args.no_verify).await?,
     };
-    let terminal = Terminal::stdout();
+    let (terminal, mut progress) = (Terminal::stdout(), Progress::new("reading", "block", blocks));
+    let is_on_screen = std::io::stdout().is_terminal();
+    let stream = stream.inspect(move |reply| match reply {
+        Ok(reply) if !is_on_screen || reply.events.is_empty() => progress.show(reply.as_of_height),
+        _ => progress.finish(),
+    });
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);
     let out = BufWriter::new(std::io::stdout().lock());
     let mut sink = EventSink::new(out, session.format(), view, terminal, args.follow);
     let mut gaps = Gaps::default();
     let as_of = pump(
         session,
-        stream,
+        stream.boxed(),
         args,
         (prefixes.as_mut_slice(), &mut sink, &mut gaps),
     )

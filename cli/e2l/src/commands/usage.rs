@@ -10,7 +10,6 @@ use crate::error::{CliError, CliResult};
 use crate::output::{Format, sanitise, span, stamp};
 use crate::reading::history::Reader;
 use crate::reading::lookup::Wanted;
-use crate::reading::progress;
 use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::collector_name::collector_name;
@@ -31,10 +30,11 @@ pub use period::PeriodArgs;
 /// At most this many messages of one kind are printed about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 3;
 
-/// Reads the events that are needed to answer `question`, and shows the progress on the terminal.
+/// Reads the events that are needed to answer `question`.
 pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
-    let (verifier, progress) = (reader.verifier()?, progress::reading());
-    Ok(reader.gatherer(&verifier, &progress).gather(question).await?)
+    reader
+        .gather(async |gatherer| gatherer.gather(question).await)
+        .await
 }
 
 /// Arguments of `e2l usage`.
@@ -187,16 +187,18 @@ async fn read_readings(
     args: &UsageArgs,
     period: Interval,
 ) -> CliResult<(Readings, u64)> {
-    let (verifier, progress) = (reader.verifier()?, progress::reading());
-    let gatherer = reader.gatherer(&verifier, &progress);
-    let found = Readings::read(
-        &gatherer,
-        args.recorded_by.as_deref(),
-        args.of.as_ref(),
-        period.from,
-    )
-    .await?;
-    Ok((found, gatherer.as_of().0))
+    reader
+        .gather(async |gatherer| {
+            let found = Readings::read(
+                &gatherer,
+                args.recorded_by.as_deref(),
+                args.of.as_ref(),
+                period.from,
+            )
+            .await?;
+            Ok((found, gatherer.as_of().0))
+        })
+        .await
 }
 
 /// Resolves a container id prefix in the filter to the full id.

@@ -7,7 +7,7 @@ use e2l_text::{Format, csv_header, csv_row, sanitise_json};
 use serde::Serialize;
 use serde_json::Value;
 use std::borrow::Borrow;
-use std::io::{BufWriter, Cursor, Write};
+use std::io::{BufWriter, Write};
 
 /// Parses the value of `E2L_OUTPUT`. An empty value counts as unset.
 ///
@@ -159,15 +159,12 @@ fn write_json_list(out: &mut impl Write, items: impl IntoIterator<Item: Serializ
 }
 
 fn json<T: Serialize + ?Sized>(item: &T, pretty: bool) -> CliResult<String> {
-    // A cursor, because this crate would borrow the serialiser for a plain `Vec` from an unoptimised dependency.
-    let mut out = Cursor::new(Vec::new());
     let made = if pretty {
-        serde_json::to_writer_pretty(&mut out, item)
+        serde_json::to_string_pretty(item)
     } else {
-        serde_json::to_writer(&mut out, item)
+        serde_json::to_string(item)
     };
-    made.map_err(unwritable)?;
-    Ok(sanitise_json(&String::from_utf8_lossy(out.get_ref())).into_owned() + "\n")
+    Ok(sanitise_json(&made.map_err(unwritable)?).into_owned() + "\n")
 }
 
 fn unwritable(error: serde_json::Error) -> CliError {

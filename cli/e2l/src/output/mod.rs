@@ -2,6 +2,7 @@
 
 mod format;
 mod moment;
+pub(crate) mod progress;
 mod stderr;
 mod style;
 mod table;

@@ -2,13 +2,12 @@
 
 use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
-use crate::reading::progress;
 use crate::session::Session;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{EventRecord, LogRead, MemoryUse, VerifiedCache, decoded_size};
+use e2l_reader::{EventRecord, LogRead, MemoryUse, SHORT_LOGS_AT_ONCE, VerifiedCache, decoded_size};
 use e2l_usage::{Gatherer, SwarmLog};
 use std::sync::Arc;
 
@@ -87,7 +86,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Calls `read` with a [`Gatherer`] that uses the cache and shows a progress bar.
+    /// Calls `read` with a [`Gatherer`] that uses the cache.
     ///
     /// # Errors
     /// `read` fails, or the checkpoint cannot be read.
@@ -95,17 +94,8 @@ impl<'a> Reader<'a> {
         &self,
         read: impl AsyncFnOnce(Gatherer<'_, LedgerClient>) -> Result<T, VerifyError>,
     ) -> CliResult<T> {
-        let (verifier, progress) = (self.verifier()?, progress::reading());
-        Ok(read(self.gatherer(&verifier, &progress)).await?)
-    }
-
-    /// Returns a [`Gatherer`] that uses this reader's cache.
-    pub fn gatherer<'g>(
-        &'g self,
-        verifier: &'g Verifier,
-        progress: &'g (dyn Fn(&'static str, u64, u64) + Sync),
-    ) -> Gatherer<'g, LedgerClient> {
-        Gatherer::new(verifier, &self.chaincode, self.shelf(), progress)
+        let verifier = self.verifier()?;
+        Ok(read(Gatherer::new(&verifier, &self.chaincode, self.shelf())).await?)
     }
 
     /// Returns the cache of verified data, if this reader uses one.
@@ -189,7 +179,29 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// As for [`Reader::log`], or an entry is not an event.
     pub async fn history(&self, log: &[u8]) -> CliResult<History> {
-        let read = self.read(log).await?;
+        self.decoded(log, self.read(log).await?)
+    }
+
+    /// Reads many logs like [`Reader::history`], the short ones with few requests, and passes each to `each`.
+    ///
+    /// # Errors
+    /// As for [`Reader::history`].
+    pub async fn histories(&self, logs: &[Vec<u8>], mut each: impl FnMut(History)) -> CliResult<()> {
+        let (verifier, mut done) = (self.verifier()?, 0);
+        for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
+            for (log, short) in some.iter().zip(verifier.short_logs(&self.chaincode, some).await?) {
+                each(match short {
+                    Some(read) => self.decoded(log, read)?,
+                    None => self.history(log).await?,
+                });
+                done += 1;
+                verifier.progress("container", done, logs.len() as u64);
+            }
+        }
+        Ok(())
+    }
+
+    fn decoded(&self, log: &[u8], read: LogRead) -> CliResult<History> {
         let sizes = read
             .entries
             .iter()

@@ -22,7 +22,7 @@ pub struct StoreOptions {
     /// Bytes of the Merkle map's upper levels that stay in memory once they are written. Default 80 MiB.
     pub map_cache_bytes: usize,
     /// After this many changed keys, the changed pages of one sixteenth of the Merkle map are written. A start applies
-    /// up to 16 times as many changes again. Default 8,192.
+    /// up to 16 times as many changes again. Default 16,384.
     pub map_flush_changes: u64,
 }
 
@@ -34,7 +34,7 @@ impl Default for StoreOptions {
             background_jobs: 2,
             skeleton_cache_bytes: 8 << 20,
             map_cache_bytes: 80 << 20,
-            map_flush_changes: 8192,
+            map_flush_changes: 16_384,
         }
     }
 }

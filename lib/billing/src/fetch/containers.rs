@@ -146,7 +146,7 @@ impl<'a, S: Source> Fetcher<'a, S> {
     }
 
     pub(super) fn gatherer(&self, view: &LedgerView) -> Gatherer<'a, S> {
-        Gatherer::new(self.verifier, EVENTS_CONTRACT, None, &|_, _, _| {})
+        Gatherer::new(self.verifier, EVENTS_CONTRACT, None)
             .up_to(view.height)
             .closed_at(view.closed_nano)
             .listed_by(view.listed_nano)

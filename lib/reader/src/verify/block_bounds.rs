@@ -108,19 +108,34 @@ impl<S: Source> Verifier<S> {
                 );
             }
             let (asked, block) = (next, page.block);
+            // A single page is no long read.
+            let report = |done: u64| {
+                if asked > first {
+                    self.progress(
+                        "event",
+                        done.saturating_sub(first),
+                        page.length.saturating_sub(first),
+                    );
+                }
+            };
             for entry in proof.log_entries().filter(|entry| entry.position >= asked) {
                 let end = entry.position;
                 match (
                     after.includes(&entry.provenance),
                     until.includes(&entry.provenance),
                 ) {
-                    (_, false) => return Ok(Surroundings { before, end, block }),
+                    (_, false) => {
+                        report(page.length);
+                        return Ok(Surroundings { before, end, block });
+                    }
                     (true, true) => before = Some(entry),
                     (false, true) => each(entry)?,
                 }
                 next = end + 1;
             }
-            if next >= page.length || next == asked {
+            let is_last = next >= page.length || next == asked;
+            report(if is_last { page.length } else { next });
+            if is_last {
                 self.check_not_behind(block.header.height)?;
                 let end = page.length;
                 return Ok(Surroundings { before, end, block });

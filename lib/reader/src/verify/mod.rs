@@ -30,4 +30,4 @@ pub use log_ranges::SHORT_LOGS_AT_ONCE;
 pub use shared_pages::SharedPages;
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
 pub use summary::{Summary, VerifiedCache};
-pub use verifier::{LogRead, SenderPlace, Verifier};
+pub use verifier::{LogRead, OnProgress, SenderPlace, Verifier};

@@ -57,6 +57,9 @@ impl LogRead {
     }
 }
 
+/// Is told what a long read counts, such as `day`, how many of them are done, and their total.
+pub type OnProgress = dyn Fn(&'static str, u64, u64) + Send + Sync;
+
 /// Reads the ledger from a [`Source`], and verifies every answer. It trusts only a genesis and, optionally, a
 /// checkpoint.
 #[derive(Clone)]
@@ -72,6 +75,7 @@ pub struct Verifier<S> {
     oldest: Arc<Mutex<Option<FinalHeaderProof>>>,
     /// For each contract, the height of the newest entry that was read.
     newest_entries: Arc<Mutex<BTreeMap<String, u64>>>,
+    progress: Option<Arc<OnProgress>>,
 }
 
 impl<S: Source> Verifier<S> {
@@ -83,6 +87,7 @@ impl<S: Source> Verifier<S> {
             chain: None,
             believes: false,
             read_limit: u64::MAX,
+            progress: None,
             oldest: Arc::default(),
             newest_entries: Arc::default(),
         }
@@ -111,6 +116,21 @@ impl<S: Source> Verifier<S> {
     /// is no limit.
     pub fn within(self, read_limit: u64) -> Self {
         Self { read_limit, ..self }
+    }
+
+    /// Sets who is told of the progress of long reads.
+    pub fn reporting(self, progress: Arc<OnProgress>) -> Self {
+        Self {
+            progress: Some(progress),
+            ..self
+        }
+    }
+
+    /// Reports a long read's [progress](OnProgress).
+    pub fn progress(&self, unit: &'static str, done: u64, all: u64) {
+        if let Some(progress) = &self.progress {
+            progress(unit, done, all);
+        }
     }
 
     /// Returns a new memory counter for one read, with this verifier's read limit.
@@ -158,6 +178,7 @@ impl<S: Source> Verifier<S> {
                 .map(|chain| Arc::new(Chain::of(chain.checkpoint))),
             believes: self.believes,
             read_limit: self.read_limit,
+            progress: self.progress.clone(),
             oldest: Arc::default(),
             newest_entries: Arc::default(),
         }

@@ -235,7 +235,7 @@ impl<S: Source> Gatherer<'_, S> {
                 found.note(part);
             }
             self.verifier.memory().charge(found.size())?;
-            (self.progress)("day", done, days.len() as u64);
+            self.verifier.progress("day", done, days.len() as u64);
         }
         Ok(found)
     }

@@ -215,9 +215,6 @@ pub struct Gatherer<'a, S> {
     pub(super) finds_unconfirmed: bool,
     /// The memory that the current question holds, counted against the read limit.
     pub(super) memory: MemoryUse,
-    /// The progress callback. Its arguments are what is being read (`day` or `container`), how many are done,
-    /// and the total.
-    pub(super) progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was proven against.
     as_of: std::sync::Mutex<Option<(u64, i64)>>,
     /// Caches of the logs that list days and collectors, and of the collectors' reports. Each is read once
@@ -229,14 +226,8 @@ pub struct Gatherer<'a, S> {
 impl<'a, S: Source> Gatherer<'a, S> {
     /// Creates a gatherer that reads the events contract named `chaincode`.
     ///
-    /// `shelf` is a cache of verified data, so pass `None` if the verifier skips proofs. `progress` is called
-    /// with what is being read (`day` or `container`), how many are done, and the total.
-    pub fn new(
-        verifier: &'a Verifier<S>,
-        chaincode: &'a str,
-        shelf: Option<&'a dyn VerifiedCache>,
-        progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
-    ) -> Self {
+    /// `shelf` is a cache of verified data, so pass `None` if the verifier skips proofs.
+    pub fn new(verifier: &'a Verifier<S>, chaincode: &'a str, shelf: Option<&'a dyn VerifiedCache>) -> Self {
         Self {
             verifier,
             chaincode,
@@ -250,7 +241,6 @@ impl<'a, S: Source> Gatherer<'a, S> {
             required: SharedHistories::new(),
             finds_unconfirmed: true,
             memory: verifier.memory(),
-            progress,
             as_of: std::sync::Mutex::default(),
             lists: Mutex::default(),
             watches: Mutex::default(),

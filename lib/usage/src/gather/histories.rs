@@ -100,7 +100,7 @@ impl<S: Source> Gatherer<'_, S> {
         while let Some(found) = histories.try_next().await? {
             containers.extend(found);
             done += 1;
-            (self.progress)("container", done, all);
+            self.verifier.progress("container", done, all);
         }
         Ok(containers)
     }

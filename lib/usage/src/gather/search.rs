@@ -150,7 +150,7 @@ impl<S: Source> Gatherer<'_, S> {
                 self.check_age(&block)?;
                 objects.add_matches(day, &matches, &memory)?;
                 done += 1;
-                (self.progress)("day", done, logs.len() as u64);
+                self.verifier.progress("day", done, logs.len() as u64);
             }
         }
         Ok(objects)

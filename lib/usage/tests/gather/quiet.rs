@@ -24,8 +24,7 @@ fn sixth_day(events: &[Event]) -> (u128, usize) {
         ..asked(0, Some(&Key::Service))
     };
     let verifier = verifier(&ledger);
-    let gathered =
-        block_on(Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {}).gather(question)).unwrap();
+    let gathered = block_on(Gatherer::new(&verifier, "eventdb", None).gather(question)).unwrap();
     let maybe_paused = gathered.without_inventory.len();
     let lines = gathered.usage(&Key::Service).lines();
     (

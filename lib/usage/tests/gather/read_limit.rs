@@ -59,7 +59,7 @@ fn with_events(events: impl IntoIterator<Item = Event>) -> Ledger {
 /// Reads within a limit, bytes.
 fn usage(ledger: &Ledger, shelf: &Memory, limit: u64, question: Question<'_>) -> Result<Vec<Line>, Unproven> {
     let verifier = verifier(ledger).within(limit);
-    let gatherer = Gatherer::new(&verifier, "eventdb", Some(shelf), &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, "eventdb", Some(shelf));
     Ok(block_on(gatherer.gather(question))?.usage(&Key::Service).lines())
 }
 
@@ -195,7 +195,7 @@ fn a_long_name_of_a_group_is_shortened() {
 fn a_search_keeps_a_few_gaps_and_fails_with_too_many_matches() {
     let search = |ledger: &Ledger, recorded_by| {
         let verifier = verifier(ledger).within(LIMIT);
-        block_on(Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {}).lookup("web", None, recorded_by))
+        block_on(Gatherer::new(&verifier, "eventdb", None).lookup("web", None, recorded_by))
     };
     let found = search(&with_events(gaps(1000)), None).unwrap();
     assert_eq!(found.searched.unwrap().len(), e2l_usage::GAPS_OF_ACTOR);
@@ -218,7 +218,7 @@ fn what_runs_now_for_one_actor_is_read_without_anothers_inventory() {
     let ids = Vec::from_iter((0..2000).map(|id| format!("a/{id}")));
     ledger.record_as((LIAR, "liar"), &inventory("liar", &ids.join(" ")));
     let verifier = verifier(&ledger).within(LIMIT);
-    let running = |by| block_on(Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {}).running(0, by));
+    let running = |by| block_on(Gatherer::new(&verifier, "eventdb", None).running(0, by));
     assert!(matches!(running(None), Err(Unproven::TooLarge(_))));
     assert_eq!(running(Some(ACTOR)).unwrap().count(), 1);
 }

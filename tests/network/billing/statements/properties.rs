@@ -250,7 +250,7 @@ fn sums_depend_neither_on_cuts_nor_on_idle_versions_and_everything_adds_up() {
             recorded_by: None,
             sum_by: None,
         };
-        let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None, &|_, _, _| {});
+        let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None);
         let lines = gatherer.gather(question).await.unwrap().usage(&Key::Host).lines();
         let ran = lines.iter().map(|line| line.measured.run.most).sum();
         let usage = gatherer.gather(question).await.unwrap();

@@ -79,7 +79,7 @@ pub async fn check(session: &Session, batch: &Batch) -> CliResult<Vec<(String, S
         }
     }
     let verifier = session.verifier()?;
-    let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None, &|_, _, _| {});
+    let gatherer = Gatherer::new(&verifier, EVENTS_CONTRACT, None);
     for (actor, added) in added {
         let owners = Vec::from_iter(added.iter().map(|(owner, ..)| owner.clone()));
         for ((owner, handle, terms), after) in

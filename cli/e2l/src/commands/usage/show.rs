@@ -4,7 +4,7 @@ use crate::error::CliResult;
 use crate::output::{Cell, Column, Style, Table, Terminal, print_list, sanitise, short_id, stamp};
 use crate::reading::event_sink::EventSink;
 use crate::reading::event_view::{EventView, Lines};
-use crate::reading::history::Reader;
+use crate::reading::history::{History, Reader};
 use crate::session::Session;
 use e2l_usage::{
     COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, Measured, Meter, Range, Run, Uncertainty,
@@ -296,14 +296,16 @@ fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> T
 pub async fn events(reader: &Reader<'_>, gathered: &Gathered, period: Interval) -> CliResult<()> {
     let session = reader.session();
     let mut found = Vec::new();
-    for container in &gathered.containers {
-        let events = reader
-            .history(&container.recording().log())
-            .await?
-            .events
-            .into_iter();
-        found.extend(events.filter(|event| period.contains(event.time_nano)));
-    }
+    let logs = Vec::from_iter(gathered.containers.iter().map(|one| one.recording().log()));
+    let keep = |history: History| {
+        found.extend(
+            history
+                .events
+                .into_iter()
+                .filter(|event| period.contains(event.time_nano)),
+        )
+    };
+    reader.histories(&logs, keep).await?;
     found.sort_by_key(|event| (event.height, event.index));
     let terminal = Terminal::stdout();
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);

@@ -8,7 +8,7 @@ use crate::commands::statement::readiness::{Concern, Unissued};
 use crate::commands::statement::stamp;
 use crate::commands::tariff::some_of;
 use crate::error::{Cause, CliError, CliResult};
-use crate::reading::progress::Progress;
+use crate::output::progress::Progress;
 use crate::session::Session;
 use e2l_billing::contract::{Issued, Rounding};
 use e2l_billing::{

@@ -9,7 +9,7 @@ use crate::commands::statement::readiness::Concern;
 use crate::commands::statement::verdict;
 use crate::error::{Cause, CliError, CliResult};
 use crate::files::replace::replace_file;
-use crate::reading::progress::Progress;
+use crate::output::progress::Progress;
 use crate::session::Session;
 use clap::ValueEnum;
 use e2l_billing::contract::{Issued, logs};
