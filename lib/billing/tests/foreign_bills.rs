@@ -375,6 +375,22 @@ fn prices_with_tax_may_be_billed_either_way_but_the_tax_only_once() {
 }
 
 #[test]
+fn a_share_of_a_line_that_was_rounded_up_is_not_billed_for_another_time() {
+    let mut issued = Issued::new();
+    issued.0.lines[0].amount = "20".to_owned();
+    let shares = |rows: &mut Vec<BilledRow>| {
+        for row in &mut rows[..2] {
+            row.amount *= number("20") / number("18.6");
+        }
+    };
+    let found = issued.differences(Precision::EXACT, &shares);
+    assert!(
+        found.iter().all(|(what, _)| *what != DifferenceKind::Longer),
+        "{found:?}"
+    );
+}
+
+#[test]
 fn mistakes_in_time_do_not_cancel_out() {
     use DifferenceKind::{Doubled, Invented, Longer, Missing, Outside, Shorter};
     let mut issued = Issued::new();

@@ -35,10 +35,14 @@ pub fn compare(
     let is_paid =
         charge.has_tiers && (distance(&(billed() - &charge.exact)) < digit || billed() == charge.amount);
     let (mut rounded, mut allowed) = (sum(&charge.general), &digit * whole(charge.general.len()));
+    let rounding = match charge.exact > whole(0) {
+        true => (&charge.amount / &charge.exact).max(whole(1)),
+        false => whole(1),
+    };
     for account in &charge.accounts {
         let (count, excesses) = (
             differences.len(),
-            excesses(&account.rows, &account.billable, period),
+            excesses(&account.rows, &account.billable, period, &rounding),
         );
         let mut check = Check {
             charge,

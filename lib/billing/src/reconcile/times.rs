@@ -88,7 +88,13 @@ pub struct Excess<'a> {
     pub is_unrecorded: bool,
 }
 
-pub fn excesses<'a>(rows: &[&'a BilledRow], billable: &[Billable], period: Interval) -> Vec<Excess<'a>> {
+/// Finds the excesses among rows. A line's rounding may have raised each of its rows by the factor `rounding`.
+pub fn excesses<'a>(
+    rows: &[&'a BilledRow],
+    billable: &[Billable],
+    period: Interval,
+    rounding: &Exact,
+) -> Vec<Excess<'a>> {
     let timed = rows
         .iter()
         .filter_map(|row| Some((row.time.filter(|time| time.length() > 0)?, *row)));
@@ -138,7 +144,7 @@ pub fn excesses<'a>(rows: &[&'a BilledRow], billable: &[Billable], period: Inter
             timeless + begun.at(time.to.saturating_add(slack)) - ended.at(time.from.saturating_sub(slack))
         };
         let billed = sum(&rows);
-        (approximately(&billed) > most(MINUTE) + noise).then(|| Excess {
+        (approximately(&(&billed / rounding)) > most(MINUTE) + noise).then(|| Excess {
             amount: billed - number(&format!("{:.6}", most(0))),
             is_unrecorded: most(MINUTE) <= noise,
             rows,
