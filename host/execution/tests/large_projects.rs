@@ -66,7 +66,7 @@ fn a_large_project_has_the_usage_and_the_runs_that_it_has_among_all() {
         );
         let (period, shop) = (
             Interval::new(month(0), hosting.now),
-            "project=shop".parse::<Filter>().unwrap(),
+            Filter::parse("project=shop").unwrap(),
         );
 
         let lines = block_on(reader(&all).usage_lines(period, &Key::Project, None)).unwrap();

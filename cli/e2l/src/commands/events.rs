@@ -23,7 +23,7 @@ use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use id_prefix::{IdKind, UniquePrefix};
-use std::io::{BufWriter, IsTerminal, Write};
+use std::io::{BufWriter, Write};
 use std::time::Duration;
 
 /// With `--follow --until`: how long to wait for one more block after the last on-time event could have
@@ -196,9 +196,10 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         None => session.events(request, !args.no_verify).await?,
     };
     let (terminal, mut progress) = (Terminal::stdout(), Progress::new("reading", "block", blocks));
-    let is_on_screen = std::io::stdout().is_terminal();
+    // Events that do not go to a file may appear on the bar's line, also through a pipe.
+    let is_to_file = std::fs::metadata("/dev/stdout").is_ok_and(|out| out.is_file());
     let stream = stream.inspect(move |reply| match reply {
-        Ok(reply) if !is_on_screen || reply.events.is_empty() => progress.show(reply.as_of_height),
+        Ok(reply) if is_to_file || reply.events.is_empty() => progress.show(reply.as_of_height),
         _ => progress.finish(),
     });
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);

@@ -61,7 +61,14 @@ pub fn installed() -> Option<PathBuf> {
             .filter(|path| path.exists())
             .max()
     };
-    Some(program("initdb").or_else(debian)?.parent()?.to_owned())
+    Some(
+        program("initdb")
+            .or_else(debian)?
+            .canonicalize()
+            .ok()?
+            .parent()?
+            .to_owned(),
+    )
 }
 
 /// Starts three servers, and sends them the load with a client for each of its collectors.

@@ -60,13 +60,13 @@ pub struct SuiteArgs {
 /// A part of the suite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Part {
-    /// Saturation and fixed rates.
+    /// Saturation and fixed rates, beside PostgreSQL.
     Loads,
-    /// Whether an event gets dearer with more containers.
+    /// Whether an event gets dearer with more containers, beside PostgreSQL.
     Growth,
     /// Peers without any load.
     Idle,
-    /// What reading a month takes.
+    /// What reading a month takes, beside `duckdb` and in `chromium`, if they are on the PATH.
     Month,
     /// The import of customers, their portal, and their month-end.
     Customers,
@@ -260,7 +260,7 @@ impl Suite<'_> {
         }
         Err(CliError::refused(
             format!("{} failed", self.failures.join(", ")),
-            "see the table; run one load alone with `e2l bench --dir DIR`, and see DIR/logs",
+            "see the table; run it again with --only and --keep DIR, or one load with `e2l bench --dir DIR`, and see DIR/logs",
         ))
     }
 }
