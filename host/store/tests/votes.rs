@@ -109,9 +109,18 @@ fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     files
 }
 
-/// The newest may be the rest of an interrupted compaction, which nothing reads.
-fn oldest_table(dir: &Path) -> PathBuf {
-    files(dir, "sst").remove(0)
+/// The largest table file that the database uses. A compaction at its closing may have left others.
+fn largest(dir: &Path) -> PathBuf {
+    let mut options = rocksdb::Options::default();
+    options.set_track_and_verify_wals_in_manifest(true);
+    let columns = rocksdb::DB::list_cf(&options, dir).unwrap();
+    let database = rocksdb::DB::open_cf_for_read_only(&options, dir, columns, false).unwrap();
+    let file = database
+        .live_files()
+        .unwrap()
+        .into_iter()
+        .max_by_key(|file| file.size);
+    dir.join(file.unwrap().name.trim_start_matches('/'))
 }
 
 /// A ledger that has written table files, merged some, and begun one write-ahead log after the other.
@@ -141,10 +150,10 @@ fn a_grown_ledger_is_read_after_any_damage() {
     let damages: [(&str, bool, Damage); 5] = [
         ("nothing", true, |_| {}),
         ("a table file is gone", true, |dir| {
-            fs::remove_file(oldest_table(dir)).unwrap();
+            fs::remove_file(largest(dir)).unwrap();
         }),
         ("a table file has another content", true, |dir| {
-            fs::write(oldest_table(dir), b"nothing of use").unwrap();
+            fs::write(largest(dir), b"nothing of use").unwrap();
         }),
         ("a write-ahead log is gone", false, |dir| {
             fs::remove_file(files(dir, "log").remove(0)).unwrap();
@@ -162,7 +171,10 @@ fn a_grown_ledger_is_read_after_any_damage() {
         damage(old.path());
         if what != "nothing" && condemned(old.path()).unwrap().is_none() {
             let error = LedgerStore::open(old.path(), &StoreOptions::default()).err();
-            assert!(error.is_some_and(|error| error.is_damage()), "{what}");
+            assert!(
+                error.as_ref().is_some_and(|error| error.is_damage()),
+                "{what}: {error:?}"
+            );
         }
         let new = open(new.path());
         new.carry_over(old.path()).unwrap();
