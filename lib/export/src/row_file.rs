@@ -305,6 +305,8 @@ mod tests {
             let row = [
                 ("container", json!(format!("c{number}"))),
                 ("started_nano", json!(1_797_750_000_000_000_007_i64)),
+                ("service", Value::Null),
+                ("out_of_memory", json!(false)),
                 ("exit_code", json!(3)),
                 ("seconds", json!("1.000000001")),
             ];

@@ -12,11 +12,11 @@ const DELAY: Duration = Duration::from_millis(200);
 const REDRAWS: u8 = 5;
 const TEMPLATE: &str = "{prefix:<12} [{bar:30}] {msg} {pos} of {len}";
 
-/// Whether a [`Progress`] has the terminal's line.
+/// Whether a progress bar is active on standard error.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
-/// A progress bar on standard error, if that is a terminal. It is erased when it is complete or dropped. One that begins
-/// during another is a part of that work, and shows nothing.
+/// A progress bar on standard error, if that is a terminal. It is erased when it is complete or dropped. A bar that is
+/// created while another is active stays hidden.
 pub struct Progress {
     bar: ProgressBar,
     is_shown: bool,

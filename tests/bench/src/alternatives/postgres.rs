@@ -41,12 +41,12 @@ const SCHEMA: &str = "
     CREATE TABLE events (id bigserial PRIMARY KEY, container text, action text, attributes text, at timestamptz DEFAULT now());
     CREATE INDEX ON events (container)";
 
-/// What PostgreSQL makes of a load.
+/// PostgreSQL's throughput and CPU time under a load.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct PostgresReport {
     /// The events that all three servers have stored.
     pub events: u64,
-    /// Their rate.
+    /// The throughput, in events per second.
     pub events_per_second: f64,
     /// The servers' CPU time, in microseconds per event.
     pub cpu_us_per_event: f64,
@@ -104,7 +104,7 @@ fn failed(error: impl Display) -> CliError {
 struct Cluster {
     programs: PathBuf,
     directory: TempDir,
-    /// Who runs the programs in place of root, which they refuse.
+    /// The user that runs the programs if the benchmark runs as root, which PostgreSQL refuses.
     user: Option<User>,
     password: String,
     /// The primary's port, and then the replicas'.
@@ -144,6 +144,7 @@ impl Cluster {
         cluster.append("0/postgresql.conf", SETTINGS)?;
         cluster.serve()?;
         let began = Instant::now();
+        // The server signals its readiness only by accepting connections, so poll.
         while let Err(error) = cluster.query("SELECT 1").await {
             if began.elapsed() > START {
                 return Err(error);
@@ -233,7 +234,7 @@ impl Cluster {
             .map_err(failed)?;
         let mut input = psql.stdin.take().ok_or_else(|| failed("psql has no input"))?;
         let (mut rows, began) = (Rows::new(args, index), Instant::now());
-        let rate = args.rate.map(|rate| rate / f64::from(args.collectors));
+        let rate = args.rate_of_each();
         let all = args.share(index).unwrap_or(u64::MAX);
         while rows.count < all && args.time().is_none_or(|time| began.elapsed() < time) {
             let commit = rows.copy(if rate.is_some() {
@@ -264,7 +265,7 @@ impl Drop for Cluster {
 
 /// One client's events, of about 600 bytes each.
 struct Rows {
-    /// How many were made.
+    /// The number of events generated so far.
     count: u64,
     /// The number of containers that live for ever. Otherwise each has four events.
     lasting: Option<u64>,
@@ -280,7 +281,7 @@ impl Rows {
             || String::from_iter((0..16).map(|_| format!("{:032x}", random.random::<u128>())));
         Self {
             count: 0,
-            lasting: args.containers.map(|all| (all / args.collectors).max(1).into()),
+            lasting: args.containers.map(|_| args.containers_of_each().into()),
             attributes: Vec::from_iter((0..BATCH).map(|_| attributes())),
             salt: random.random::<u128>() | 1,
         }

@@ -101,7 +101,7 @@ pub const POSTGRES: Bar = Bar::at_least(0.3, 2.0);
 pub const DUCKDB: Bar = Bar::at_most(1.0, 0.5);
 /// The time until the console's page has verified a month's usage, in seconds.
 pub const PAGE: Bar = Bar::at_most(2.0, 1.0);
-/// What that page fetches, in MB.
+/// The transfer size of the console's usage page, in MB.
 pub const PAGE_BYTES: Bar = Bar::at_most(20.0, 10.0);
 /// The CPU time of a read that is repeated with nothing new, as a multiple of the first's.
 pub const AGAIN: Bar = Bar::at_most(0.1, 0.05);

@@ -21,7 +21,7 @@ const STOPWATCH: &str = "(async () => {
 })()";
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// What a page takes until it is verified.
+/// A page's load time and transfer size, up to its verification.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct PageLoad {
     /// The wall-clock time in seconds.

@@ -89,6 +89,16 @@ impl LoadArgs {
         self.containers.unwrap_or(RUNNING)
     }
 
+    /// Returns how many containers of each collector exist at a time.
+    pub fn containers_of_each(&self) -> u32 {
+        (self.containers_at_once() / self.collectors).max(1)
+    }
+
+    /// Returns each collector's events per second; `None` for a closed loop.
+    pub fn rate_of_each(&self) -> Option<f64> {
+        self.rate.map(|rate| rate / f64::from(self.collectors))
+    }
+
     /// Returns collector `index`'s share of `--events`.
     pub fn share(&self, index: u32) -> Option<u64> {
         let collectors = u64::from(self.collectors);

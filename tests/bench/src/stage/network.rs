@@ -267,13 +267,11 @@ pub fn collector_dir(network: &NetworkDir, index: u32) -> PathBuf {
 }
 
 fn configure(network: &NetworkDir, args: &LoadArgs, index: u32) -> CliResult<()> {
-    let rate = args.rate.map(|rate| rate / f64::from(args.collectors));
-    let containers = (args.containers_at_once() / args.collectors).max(1);
     let synthetic = SyntheticFile {
         short_lives: args.containers.is_none(),
         ..SyntheticFile::new(
-            Some(rate.unwrap_or(0.0)),
-            containers,
+            Some(args.rate_of_each().unwrap_or(0.0)),
+            args.containers_of_each(),
             args.share(index),
             args.time(),
         )

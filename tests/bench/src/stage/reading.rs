@@ -28,6 +28,13 @@ pub struct Reading {
     pub output_bytes: u64,
 }
 
+impl Reading {
+    /// Returns this command's CPU time as a multiple of another's, which counts as at least one clock tick.
+    pub fn cpu_over(self, other: Self) -> f64 {
+        self.cpu_seconds / other.cpu_seconds.max(0.01)
+    }
+}
+
 /// Runs `e2l` for the first actor, in the network's directory, and with a cache there.
 ///
 /// # Errors

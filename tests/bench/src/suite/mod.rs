@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 
 /// Name of the table's file.
 const TABLE: &str = "report.md";
-/// Stands in the table for the figures that need a missing program.
+/// The table's placeholder for a figure that needs a missing program.
 const NOT_INSTALLED: &str = "not installed";
 
 /// What the suite measures.
@@ -62,11 +62,11 @@ pub struct SuiteArgs {
 pub enum Part {
     /// Saturation and fixed rates, beside PostgreSQL.
     Loads,
-    /// Whether an event gets dearer with more containers, beside PostgreSQL.
+    /// CPU time per event as the number of containers grows, beside PostgreSQL.
     Growth,
     /// Peers without any load.
     Idle,
-    /// What reading a month takes, beside `duckdb` and in `chromium`, if they are on the PATH.
+    /// Time and memory of reading a month, beside `duckdb` and in `chromium`, if they are on the PATH.
     Month,
     /// The import of customers, their portal, and their month-end.
     Customers,

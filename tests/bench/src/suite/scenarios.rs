@@ -60,7 +60,7 @@ impl Suite<'_> {
         match report.duckdb {
             Some(duckdb) => {
                 self.show(format!("{all}: usage in DuckDB, unverified"), took(duckdb));
-                let ratio = report.usage.cpu_seconds / duckdb.cpu_seconds.max(0.01);
+                let ratio = report.usage.cpu_over(duckdb);
                 self.rows
                     .push(Row::judged("CPU of usage, over that", ratio, "", bars::DUCKDB));
             }
@@ -92,7 +92,7 @@ impl Suite<'_> {
             (("reconcile", report.reconcile), statement, bars::TWICE),
         ] {
             self.show(format!("{all}: {what}"), took(reading));
-            let ratio = reading.cpu_seconds / base.cpu_seconds.max(0.01);
+            let ratio = reading.cpu_over(base);
             self.rows.push(Row::judged(
                 format!("its CPU, over that of {other}"),
                 ratio,
@@ -135,7 +135,7 @@ impl Suite<'_> {
             self.show(format!("{all}: {what}"), took(reading));
         }
         for (what, reading) in [("import", report.import), ("month-end", report.month_end)] {
-            let ratio = reading.cpu_seconds / report.usage.cpu_seconds.max(0.01);
+            let ratio = reading.cpu_over(report.usage);
             self.rows.push(Row::judged(
                 format!("{all}: CPU of the {what}, over that of usage"),
                 ratio,
