@@ -46,7 +46,7 @@ fn verify(network: &Network, file: &Path) -> (Option<i32>, String) {
         .output()
         .unwrap();
     let (code, said) = (output.status.code(), text(&output));
-    let (other, why) = run_python("verifier/verify.py", &[file, Path::new("--genesis"), &genesis]);
+    let (other, why) = run_python("proof_file.py", &[file, &genesis]);
     assert_eq!(
         code, other,
         "a verifier that was written from the documents says otherwise: {said}\n{why}"
