@@ -4,7 +4,7 @@
 use crate::common::deep;
 use crate::common::hosting::{HOUR, Host, Hosting, as_plan, life, month, price_list, reader};
 use crate::random_bills::{RandomHost, any_plan, python};
-use e2l_billing::contract::{Tariff, TariffAction};
+use e2l_billing::contract::{Extra, Tariff, TariffAction};
 use e2l_billing::{Draft, Leaf, Pricing, Stamp, Until};
 use e2l_customers::{CustomerFile, TokenFacts};
 use e2l_ledger::proof::Anchor;
@@ -458,6 +458,12 @@ fn late_events_a_shrinking_allowance_and_corrections_are_stamped_in_time() {
         open(&mut hosting);
         hosting.issue(day(15));
         hosting.submit(Host::First, &life("late", day(12), day(12) + 3 * HOUR));
+        // A credit does not hide that.
+        let credit = Extra {
+            text: "Goodwill".to_owned(),
+            amount: "-2.00".to_owned(),
+        };
+        hosting.say("provider", TariffAction::Charge(credit)).unwrap();
         hosting.issue(day(16));
         let mut forged = authority.judge(&hosting, 2, &stamps);
         assert_eq!(forged.vouchers.unstamped.as_deref(), Some("3.75"));

@@ -93,7 +93,9 @@ impl Pricing<'_> {
     /// Divides its `statement` among the days.
     pub fn billed_days(&self, statement: &Statement) -> BilledDays {
         let amounts = self.amounts_after(i64::MIN);
-        let extras = gross(number(&statement.added_sum()), &self.evidence.last_version.taxes);
+        // Credits count too, or one would make room for an unstamped amount of its size.
+        let extras = statement.extras.iter().map(|extra| number(&extra.amount)).sum();
+        let extras = gross(extras, &self.evidence.last_version.taxes);
         let rest = number(&statement.total) - extras - sum(&amounts.lines);
         BilledDays { amounts, rest }
     }
