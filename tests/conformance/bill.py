@@ -386,7 +386,7 @@ class Computation:
         collectors = sorted((one for view in self.views for one in view.collectors.values()), key=lambda one: one.name)
         newest = max((one.last for one in collectors), default=-EVER)
         return [{"collector": one.name, "until": rfc3339(one.last) if one.has_heartbeat else None,
-                 "is_awaited": one.has_heartbeat and newest - DAY <= one.last < self.issue.period[1]} for one in collectors]
+                 "is_awaited": one.has_heartbeat and newest - DAY < one.last < self.issue.period[1]} for one in collectors]
 
     def events(self, billed: set[Container]) -> Json:
         counts = {"counted": 0, "routine": 0, "not_billed": 0}

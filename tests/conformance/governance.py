@@ -477,7 +477,8 @@ def preparing(since, steps):
 
 def may_prepare(proposal, config, height, prepared):
     """Whether these contracts of a proposal may be prepared under a configuration; raises Refused."""
-    proposal.apply(config, height + 1)
+    after = proposal.apply(config, height + 1).config
+    require(named(after["chaincodes"], "collector") == named(config["chaincodes"], "collector"), BAD_CONFIGURATION)
     for definition in prepared:
         version, known = definition["version"], named(config["chaincodes"], definition["name"])
         require(version[:1].isascii() and version[:1].isdigit() and "/" not in version
@@ -656,7 +657,9 @@ class Governance:
         if verdict and owner:
             times = self.own_changes[owner] = [*self.own_changes.get(owner, []), caller.time][-MAX_OWN_CHANGES:]
             self.put(state_key(0, b"moved", owner.encode()), b"\1" + list_([struct.pack("<q", time) for time in times]))
-        if verdict is not None:
+        if verdict is None:
+            self.mark_expired(caller.height)
+        else:
             self.close_expired(caller.height)
             self.close(key)
             self.put_index()
@@ -667,14 +670,17 @@ class Governance:
         self.put_record(record)
         return key.hex()
 
+    def mark_expired(self, height):
+        """Sets the outcome of what has expired, and returns its ids in order."""
+        expired = [key for key in sorted(self.open) if not self.records[key].is_open(height)]
+        for key in expired:
+            self.records[key].outcome = EXPIRED
+            self.put_record(self.records[key])
+        return expired
+
     def close_expired(self, height):
-        """Closes what has expired, in the order of ids."""
-        for key in sorted(self.open):
-            record = self.records[key]
-            if not record.is_open(height):
-                record.outcome = EXPIRED
-                self.put_record(record)
-                self.close(key)
+        for key in self.mark_expired(height):
+            self.close(key)
 
     def close(self, key):
         if key in self.open:
