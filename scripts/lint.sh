@@ -142,10 +142,9 @@ if [ "${1:-}" != --quick ]; then
     # and jemalloc are compiled once.
     run clippy cargo clippy --workspace --all-targets --locked -- -D warnings
 
-    # The other workspaces that have a file to check. The template's manifest is not valid until it is filled in.
+    # The other workspaces that have a file to check.
     for file in "${rust[@]}"; do echo "${file%/*}"; done | sort -u | while read -r directory; do
-        [[ $directory == ./cli/contract-tools/builder/template/* ]] ||
-            (cd "$directory" && cargo locate-project --workspace --message-format plain)
+        (cd "$directory" && cargo locate-project --workspace --message-format plain)
     done | sort -u >"$scratch/manifests"
     mapfile -t manifests <"$scratch/manifests"
     for manifest in "${manifests[@]}"; do

@@ -13,7 +13,8 @@ const ENTRY: &str = "[[package]]\n";
 const LOCK: &str = include_str!("../template/Cargo.lock");
 /// Path and text of each template file except `Cargo.lock`.
 const FILES: [(&str, &str); 7] = [
-    ("Cargo.toml", include_str!("../template/Cargo.toml")),
+    // Under its own name, `cargo install --git` would read it, and report the placeholder as an error.
+    ("Cargo.toml", include_str!("../template/Cargo.toml.in")),
     (".gitignore", include_str!("../template/gitignore")),
     ("README.md", include_str!("../template/README.md")),
     ("rust-toolchain.toml", TOOLCHAIN_FILE),
