@@ -380,23 +380,6 @@ fn a_step_of_a_long_walk_is_short_where_values_are_large() {
     assert!(steps.count() > 8);
 }
 
-#[test]
-fn a_time_finds_its_height() {
-    let dir = tempfile::tempdir().unwrap();
-    let (store, mut chain) = new(dir.path());
-    for _ in 0..9 {
-        chain.events(&store.tip().unwrap(), 1, 100).write(&store);
-    }
-    let view = store.view();
-    for time in 990..=1091 {
-        // Genesis at 1000, then a block every 10.
-        let expected = (0..=9)
-            .find(|height| 1000 + height * 10 >= time)
-            .map(|height| height as u64);
-        assert_eq!(view.header_at_or_after(time).unwrap(), expected, "time {time}");
-    }
-}
-
 /// Where an envelope's results begin, how many there are and whether it was refused stand in no hash: an intruder who
 /// makes checksums anew is still found out.
 #[test]

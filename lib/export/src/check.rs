@@ -184,8 +184,7 @@ async fn verify_day(
             None => {
                 let verifier = Verifier::new(source, Arc::clone(&anchor));
                 let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None);
-                let records =
-                    Records::read(&gatherer.finding_unconfirmed(file.rules > 1), manifest, &days).await?;
+                let records = Records::read(&gatherer.looking_back(file.rules > 1), manifest, &days).await?;
                 last_read.insert(Read {
                     basis,
                     records,

@@ -14,7 +14,7 @@ pub fn display_width(text: &str) -> usize {
     }
 }
 
-/// Most text is. This loop has no early exit, so that it is vectorised.
+/// The fast path for most text. This loop has no early exit, so that it is vectorised.
 fn is_printable_ascii(text: &str) -> bool {
     text.bytes()
         .fold(true, |all, byte| all & matches!(byte, b' '..=b'~'))

@@ -443,28 +443,4 @@ impl View {
             borsh::from_slice(content).map_err(|error| error.to_string())
         })
     }
-
-    /// The first height whose block time is at or after `time_nano` (nanoseconds since the Unix epoch);
-    /// `None` if all are before. Block time never decreases with height.
-    ///
-    /// # Errors
-    /// A header is corrupt or cannot be read.
-    pub fn header_at_or_after(&self, time_nano: i64) -> Result<Option<u64>, StoreError> {
-        let Some(tip) = self.tip().filter(|tip| tip.header.time_nano >= time_nano) else {
-            return Ok(None);
-        };
-        let (mut low, mut high) = (0, tip.height);
-        while low < high {
-            let middle = low + (high - low) / 2;
-            let header = self
-                .header(middle)?
-                .ok_or_else(|| self.missing(HEADERS, middle))?;
-            if header.time_nano < time_nano {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        Ok(Some(low))
-    }
 }

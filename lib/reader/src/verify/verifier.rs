@@ -57,7 +57,7 @@ impl LogRead {
     }
 }
 
-/// Is told what a long read counts, such as `day`, how many of them are done, and their total.
+/// A progress callback. Its arguments are the unit, such as `day`, the number done, and the total.
 pub type OnProgress = dyn Fn(&'static str, u64, u64) + Send + Sync;
 
 /// Reads the ledger from a [`Source`], and verifies every answer. It trusts only a genesis and, optionally, a

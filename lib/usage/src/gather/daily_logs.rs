@@ -151,7 +151,7 @@ impl<S: Source> Gatherer<'_, S> {
                     // Find the collector's last inventory before the period. It is in the log of the last day
                     // on which the collector reported and could read its container engine, or in the log
                     // before that one.
-                    let confirmed = watch.last_confirmed_day(first).filter(|_| self.finds_unconfirmed);
+                    let confirmed = watch.last_confirmed_day(first).filter(|_| self.looks_back);
                     let reported = watch.last_day(first).into_iter().chain(confirmed);
                     reported
                         .flat_map(|reported| days.range(..=reported).rev().take(2))
@@ -168,7 +168,7 @@ impl<S: Source> Gatherer<'_, S> {
             .skip_while(|day| !is_read(day))
             .take_while(is_read);
         // Version 1 of the rules of exports does not notice skipped days.
-        let resumed = unbroken.last().filter(|_| self.finds_unconfirmed);
+        let resumed = unbroken.last().filter(|_| self.looks_back);
         plan.resumed.extend(resumed.map(|day| (*day, actor.to_owned())));
         Ok(())
     }

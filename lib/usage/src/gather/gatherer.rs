@@ -211,8 +211,8 @@ pub struct Gatherer<'a, S> {
     pub(super) route: Route,
     pub(super) foreign: ForeignTimes,
     pub(super) required: SharedHistories,
-    /// Whether to look for the containers that a collector has been unable to confirm since before the period.
-    pub(super) finds_unconfirmed: bool,
+    /// See [`Self::looking_back`].
+    pub(super) looks_back: bool,
     /// The memory that the current question holds, counted against the read limit.
     pub(super) memory: MemoryUse,
     /// Height and time of the oldest block that an answer was proven against.
@@ -239,7 +239,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             route: Route::Indexes,
             foreign: ForeignTimes::new(),
             required: SharedHistories::new(),
-            finds_unconfirmed: true,
+            looks_back: true,
             memory: verifier.memory(),
             as_of: std::sync::Mutex::default(),
             lists: Mutex::default(),
@@ -252,17 +252,14 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn up_to(self, height: u64) -> Self {
         Self {
             up_to: Some(height),
-            ..self.finding_unconfirmed(false)
+            ..self.looking_back(false)
         }
     }
 
-    /// Sets whether to look for the containers that a collector has been unable to confirm since long before
-    /// the period. They add nothing to the lowest quantities.
-    pub fn finding_unconfirmed(self, finds_unconfirmed: bool) -> Self {
-        Self {
-            finds_unconfirmed,
-            ..self
-        }
+    /// Sets whether to search the days long before the period, for containers that a collector has been unable to confirm
+    /// since, or that a retired one has created. Exports with rules 1 were computed without that.
+    pub fn looking_back(self, looks_back: bool) -> Self {
+        Self { looks_back, ..self }
     }
 
     /// Ignores the blocks after `closed_nano` (nanoseconds since the Unix epoch). This affects only questions

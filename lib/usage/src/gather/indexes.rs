@@ -31,7 +31,7 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(PeriodContainers, bool), S::Error> {
         let from = question.period.from;
         let (found, is_whole) = self.listed_since(lists, question, from).await?;
-        if is_whole || !self.finds_unconfirmed {
+        if is_whole || !self.looks_back {
             return Ok((found, is_whole));
         }
         // A collector renews no entries while it cannot read its container engine.
