@@ -7,7 +7,7 @@ x-confined: &confined
 
 x-peer: &peer
   <<: *confined
-  image: e2l-peer:0.1.0
+  image: e2l-peer:0.2.0
   restart: unless-stopped
   depends_on: &founded
     init: { condition: service_completed_successfully }
@@ -15,7 +15,7 @@ x-peer: &peer
 services:
   init:
     <<: *confined
-    image: e2l:0.1.0
+    image: e2l:0.2.0
     command: >-
       network init network --actors provider,developer,user
       --addresses provider:7051,developer:7051,user:7051
@@ -32,7 +32,7 @@ services:
 
   collector:
     <<: *confined
-    image: e2l-collector:0.1.0
+    image: e2l-collector:0.2.0
     restart: unless-stopped
     depends_on: *founded
     # It gives root up at once, for its own user and the socket's group.
@@ -48,7 +48,7 @@ services:
 
   console:
     <<: *confined
-    image: e2l:0.1.0
+    image: e2l:0.2.0
     restart: unless-stopped
     depends_on: *founded
     command: console

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: event2ledger
 description: Records a cluster's containers on a ledger that several organisations share
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.29.0-0"

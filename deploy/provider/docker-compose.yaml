@@ -13,7 +13,7 @@ x-daemon: &daemon
 services:
   init:
     <<: *confined
-    image: e2l:0.1.0
+    image: e2l:0.2.0
     command: [portal, init, --name, "${NAME}", --url, "${URL}", --address, "peer:7051", --stamp-authorities, "${STAMP_AUTHORITIES:?name one in .env, or none}"]
     environment: { E2L_NETWORK: keys/network }
     volumes:
@@ -24,12 +24,12 @@ services:
 
   peer:
     <<: *daemon
-    image: e2l-peer:0.1.0
+    image: e2l-peer:0.2.0
     volumes: ["peer:/var/lib/e2l"]
 
   collector:
     <<: *daemon
-    image: e2l-collector:0.1.0
+    image: e2l-collector:0.2.0
     # It gives root up at once, for its own user and the socket's group.
     user: "0"
     cap_add: [SETUID, SETGID]
@@ -39,7 +39,7 @@ services:
 
   portal:
     <<: *daemon
-    image: e2l:0.1.0
+    image: e2l:0.2.0
     command: portal
     working_dir: /var/lib/e2l/portal
     # Every setting can be a variable here, such as E2L_PORTAL_MAIL_SERVER.

@@ -111,7 +111,7 @@ def main() -> int:
     writer.writerows([*volume, "volume", f"{size}B"] for volume, size in readings.items() if size >= 0)
     # An import that fails may have recorded some rows.
     remember(state, set(readings))
-    command = [*(sys.argv[1:] or ["e2l"]), "reading", "import", "-"]
+    command = [*(sys.argv[1:] or ["e2l"]), "customer", "reading", "import", "-"]
     status = subprocess.run(command, input=rows.getvalue().encode(), check=False).returncode
     if status == 0:
         remember(state, set(sizes))

@@ -2,7 +2,7 @@
 version: "3.9"
 services:
   collector:
-    image: ${E2L_REGISTRY:-}e2l-collector:0.1.0
+    image: ${E2L_REGISTRY:-}e2l-collector:0.2.0
     read_only: true
     # It gives root up at once, for its own user and the socket's group, whose number differs between nodes.
     user: "0"

@@ -2,7 +2,7 @@
 version: "3.9"
 services:
   peer:
-    image: ${E2L_REGISTRY:-}e2l-peer:0.1.0
+    image: ${E2L_REGISTRY:-}e2l-peer:0.2.0
     read_only: true
     cap_drop: [ALL]
     networks: [host]

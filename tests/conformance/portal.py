@@ -212,7 +212,7 @@ def from_link_to_acceptance(portal, customer, width):
             assert "only Example Hosting vouches" in e2l("verify", file, "--genesis", ROOT / "genesis.json", "--allow", "issuer-only")
 
         for _ in range(2):
-            bill = portal.api("POST", f"/customers/{customer}/bills/1/credit-notes", {"amount": "1.00", "text": "<b>Outage"}, status=201, once=f"credit-{customer}")
+            bill = portal.api("POST", f"/customers/{customer}/bills/1/credit-notes", {"amount": "1.00", "text": "<b>Outage", "line": 2.0}, status=201, once=f"credit-{customer}")
         assert [(one["number"], one["total"]) for one in bill["credit_notes"]] == [(f"provider/{customer}/1-C1", "1.19")]
         until("a backup has it", lambda: portal.api("GET", f"/customers/{customer}/bills/1")["is_backed_up"])
         page.browser.refresh()
@@ -248,6 +248,29 @@ FORGERY = """
 """
 
 
+def compare_bills(portal):
+    """Bills coyote's month again in two parts: two jobs, and then one job with a charge."""
+    e2l("statement", "cancel", "provider/coyote/1")
+    e2l("statement", "issue", "provider/coyote", "--until", f"{MONTH}-12")
+    e2l("customer", "charge", "coyote", "40.00", "<b>Migration")
+    review = json.loads(e2l("statement", "draft", "--all", "--month", MONTH, "-o", "json"))["attention"]
+    assert [one["subject"] for one in review if one["kind"] == "large changes"] == ["coyote"], review
+    e2l("statement", "issue", "provider/coyote", "--month", MONTH)
+    link = portal.link("coyote")
+    until("a backup has the bills", lambda: portal.send("GET", "/account/bills/3", link.split("#")[1])[0] == 200)
+    first, second = (float(portal.api("GET", f"/customers/coyote/bills/{number}")["total"]) for number in [2, 3])
+    with Page(link + "/bills/3", 390) as page:
+        assert "except what Müller <b>Hosting</b> has added" in page.find(".mark").text
+        page.find("#comparison summary").click()
+        page.says("<b>Migration\nNot on the last bill\n+€40.00", "Quantity (second): 2,000 → 1,000", f"€{first:.2f} → €{second:.2f}\n+€{second - first:.2f}")
+        assert page.find("#comparison .item").text.startswith("<b>Migration") and "coyote-site/app" in page.find("#comparison").text
+        page.check("comparison")
+        page.browser.execute_script("location.hash = '#/bills/2'")
+        page.says("Invoice number: provider/coyote/2")
+        page.find("#comparison summary").click()
+        page.says("All earlier bills are cancelled.")
+
+
 def browser():
     (ROOT / "logo.svg").write_text('<svg xmlns="http://www.w3.org/2000/svg" width="20" height="20"><circle cx="10" cy="10" r="9" fill="teal"/></svg>')
     plan = (ROOT / "plan.toml").read_text().replace('name = "pro"', 'name = "basic"').replace("version = 1", "version = 2")
@@ -271,6 +294,7 @@ def browser():
                 page.says("do NOT follow from their proofs")
                 assert "€" not in page.text()
                 page.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", script)
+        compare_bills(portal)
 
 
 HOSTING = """
@@ -307,7 +331,7 @@ def terms():
         "unpriced 1 --project dingo-site --resource spare",
         "volume 3GB --project bison-site --resource bison-data",
     ]:
-        e2l("reading", "add", *reading.split())
+        e2l("customer", "reading", "add", *reading.split())
     e2l("statement", "issue", "--customer", "dingo", "--until", f"{MONTH}-15")
     with Portal() as portal:
         link = portal.link("dingo")
@@ -447,6 +471,7 @@ def messages():
         assert all(one.name[:10] < backup.name[:10] for one in older), "a day has one backup"
         assert (backup / "customers.db").exists() and e2l("peer", "audit", "--data-dir", backup / "data")
         secret = re.search(r"/#(\w+)/bills/1\s", mail.get_body().get_content())[1]
+        assert any(link["id"] in mail["Message-ID"] for link in portal.api("GET", "/customers/alpaca/links")["items"])
 
         assert portal.send("POST", "/account/bills/1/disputes", secret, {"line": 2, "reason": "too long"})[0] == 204
         assert Receiver.got("bill.disputed", 1) == [{"customer": "alpaca", "bill": 1, "line": 2}]

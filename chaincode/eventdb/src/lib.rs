@@ -41,7 +41,7 @@ const FUNCTIONS: [(&str, FunctionKind, ArgumentEncoding, &str); 4] = [
         readings::FUNCTION,
         FunctionKind::Invoke,
         ArgumentEncoding::Json,
-        "Stores a list of readings, each in its owner's log: see `e2l reading`.",
+        "Stores a list of readings, each in its owner's log.",
     ),
     (
         "getHistory",

@@ -13,7 +13,6 @@ use crate::commands::network::NetworkCommand;
 use crate::commands::peer::PeerCommand;
 use crate::commands::portal::PortalArgs;
 use crate::commands::proposal::ProposalCommand;
-use crate::commands::reading::ReadingCommand;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
 use crate::commands::status::StatusArgs;
 use crate::commands::tariff::TariffCommand;
@@ -33,14 +32,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ),
     (
         "Providers and customers",
-        &[
-            "tariff",
-            "customer",
-            "reading",
-            "statement",
-            "portal",
-            "reconcile",
-        ],
+        &["tariff", "customer", "statement", "portal", "reconcile"],
     ),
     ("Administrators", &["network", "proposal"]),
     ("Operators and auditors", &["status", "doctor", "peer", "bench"]),
@@ -116,12 +108,9 @@ pub enum Command {
     /// Publish plans, or agree on what containers cost
     #[command(subcommand)]
     Tariff(TariffCommand),
-    /// Add, change and end customers who have no keys
+    /// Add, change and end customers; hand in their readings
     #[command(subcommand)]
     Customer(CustomerCommand),
-    /// Hand in or list readings of volumes, traffic and the like
-    #[command(subcommand)]
-    Reading(ReadingCommand),
     /// Compute, issue, accept or dispute bills
     #[command(subcommand)]
     Statement(StatementCommand),
@@ -142,7 +131,7 @@ pub enum Command {
     Proposal(ProposalCommand),
     /// See how peers, collectors and disks are
     ///
-    /// Without a subcommand it shows all peers and collectors, and counts incidents and evidence.
+    /// Without a subcommand it gives a verdict (OK, WARNING or CRITICAL), and shows all peers and collectors.
     Status(StatusArgs),
     /// Check this machine's settings, certificates, ports and disks
     Doctor(DoctorArgs),
@@ -188,29 +177,24 @@ mod tests {
         );
     }
 
-    /// A row for the command unless it only holds others, and the rows of those.
-    fn rows(parent: &str, command: &clap::Command) -> String {
-        let name = format!("{parent} {}", command.get_name());
-        let own = (!command.is_subcommand_required_set())
-            .then(|| format!("| `{name}` | {} |\n", command.get_about().unwrap()));
-        let inner = command.get_subcommands().filter(|inner| !inner.is_hide_set());
-        own.into_iter()
-            .chain(inner.map(|inner| rows(&name, inner)))
-            .collect()
+    /// The command's subcommands, each with its own in brackets.
+    fn subcommands(command: &clap::Command) -> String {
+        let shown = command.get_subcommands().filter(|inner| !inner.is_hide_set());
+        let named = shown.map(|inner| match inner.has_subcommands() {
+            true => format!("`{}` ({})", inner.get_name(), subcommands(inner)),
+            false => format!("`{}`", inner.get_name()),
+        });
+        Vec::from_iter(named).join(", ")
     }
 
     /// `E2L_BLESS=1` writes the generated part anew.
     #[test]
     fn the_reference_is_generated_from_the_parser() {
         let parser = Cli::command();
-        let mut generated = String::new();
-        for (title, names) in GROUPS {
-            generated += &format!("\n## {title}\n\n| Command | Purpose |\n|---|---|\n");
-            generated.extend(
-                names
-                    .iter()
-                    .map(|name| rows("e2l", parser.find_subcommand(name).unwrap())),
-            );
+        let mut generated = "\n| `e2l` | Purpose | Subcommands |\n|---|---|---|\n".to_owned();
+        for command in parser.get_subcommands().filter(|command| !command.is_hide_set()) {
+            let (name, about) = (command.get_name(), command.get_about().unwrap());
+            generated += &format!("| `{name}` | {about} | {} |\n", subcommands(command));
         }
         generated += "\n## Overriding a refusal\n\n| `--allow` | What it lets you do |\n|---|---|\n";
         for value in Override::value_variants()

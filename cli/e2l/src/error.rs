@@ -246,7 +246,7 @@ impl From<ClientError> for CliError {
             ClientError::Address { .. } => (Exit::Usage, "correct the address in the genesis or profile"),
             ClientError::Unreachable { .. } | ClientError::NoPeer { .. } => (
                 Exit::Usage,
-                "start the peers (the demo's with `e2l demo`); `e2l status peers` shows which ones answer",
+                "start the peers, as with `systemctl start e2l-peer` or `e2l demo`; `e2l status peers` shows which ones answer",
             ),
             ClientError::CertificateRefused { .. } => (
                 Exit::Usage,

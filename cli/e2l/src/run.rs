@@ -3,10 +3,11 @@
 use crate::args::{Cli, Command};
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
+use crate::commands::peer::PeerCommand;
 use crate::commands::portal::{PortalArgs, PortalCommand};
 use crate::commands::{
     bench, chaincode, console, customer, demo, doctor, events, export, history, network, peer, portal,
-    proposal, reading, shell, statement, status, tariff, usage, verify,
+    proposal, shell, statement, status, tariff, usage, verify,
 };
 use crate::error::{CliError, CliResult, Exit};
 use crate::output::format_from_variable;
@@ -176,14 +177,14 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
             let role = command.role();
             with_session(settings()?, role, async |s| customer::run(s, command).await)
         }
-        Command::Reading(command) => {
-            let role = command.role();
-            with_session(settings()?, role, async |s| reading::run(s, command).await)
-        }
         Command::Portal(PortalArgs {
             command: Some(PortalCommand::Init(args)),
             ..
         }) => portal::init(args),
+        Command::Portal(PortalArgs {
+            command: Some(PortalCommand::Restore(args)),
+            ..
+        }) => block_on(portal::restore(args)),
         Command::Portal(args) => {
             with_session(settings()?, Role::Finance, async |s| portal::run(s, args).await)
         }
@@ -193,6 +194,9 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Statement(command) => {
             let role = command.role();
             with_session(settings()?, role, async |s| statement::run(s, command).await)
+        }
+        Command::Peer(PeerCommand::Audit(args)) if let Some(data_dir) = &args.data_dir => {
+            peer::audit_files(args, data_dir, &cli.global, &around)
         }
         Command::Peer(command) => {
             let role = command.role();

@@ -8,13 +8,13 @@ use crate::files::checkpoint;
 use crate::output::progress;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
-use crate::settings::{IdentitySource, Settings, network_flag};
+use crate::settings::{INSTALLED_DIR, IdentitySource, Settings, network_flag};
 use crate::values::overrides::Override;
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
 };
 use e2l_customers::CustomerFile;
-use e2l_devnet::{Profile, read_genesis};
+use e2l_devnet::Profile;
 use e2l_identity::{
     EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, read_certificate, unix_now,
 };
@@ -86,12 +86,7 @@ impl Session {
             failover_timeout: settings.timeout.min(Duration::from_secs(3)),
             ..ClientOptions::default()
         };
-        let chaincode_dir = match (&settings.place, material.prefer.first()) {
-            (IdentitySource::Network(network), Some(actor)) => {
-                Some(network.actor_dir(actor).join("peer/chaincode"))
-            }
-            _ => None,
-        };
+        let chaincode_dir = settings.chaincode_dir();
         let flags = match &settings.place {
             IdentitySource::Network(network) => format!(
                 "{} --actor {}",
@@ -151,7 +146,7 @@ impl Session {
 
     /// Returns the directory of contract components of the actor's peer, if that is on this machine.
     pub fn chaincode_dir(&self) -> Option<PathBuf> {
-        self.chaincode_dir.clone().filter(|directory| directory.is_dir())
+        self.chaincode_dir.clone()
     }
 
     /// Returns the genesis with the founders' signatures.
@@ -463,7 +458,7 @@ impl Material {
                 let role = if role == Role::Finance { Role::Admin } else { role };
                 let (certificate, key) = network.identity_files(actor, role);
                 Self {
-                    genesis: Arc::clone(network.genesis()),
+                    genesis: settings.genesis()?,
                     certificate,
                     key,
                     prefer: vec![actor.to_owned()],
@@ -471,7 +466,7 @@ impl Material {
                 }
             }
             IdentitySource::Profile(profile) => Self {
-                genesis: Arc::new(read_genesis(&profile.genesis)?),
+                genesis: settings.genesis()?,
                 certificate: profile.certificate.clone(),
                 key: profile.key.clone(),
                 prefer: settings
@@ -539,6 +534,8 @@ fn check_role(identity: &Identity, wanted: Role) -> CliResult<()> {
     };
     Err(CliError::usage(
         format!("{member} may not sign this: only {who} may"),
-        "use an admin's profile (admin/profile.toml of your actor)",
+        format!(
+            "use an admin's profile (admin/profile.toml of your actor); a provider alone adds --network {INSTALLED_DIR}/keys/network"
+        ),
     ))
 }

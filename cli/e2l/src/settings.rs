@@ -6,10 +6,12 @@ use crate::output::format_from_variable;
 use crate::output::{Format, parse_duration, shell_quote};
 use crate::values::limits::parse_size;
 use crate::values::overrides::Override;
-use e2l_devnet::NetworkDir;
-use e2l_devnet::Profile;
+use e2l_devnet::{NetworkDir, Profile, read_genesis};
+use e2l_ledger::GenesisFile;
 use e2l_portal::Authority;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The demo's directory, used when nothing else is named.
@@ -178,10 +180,21 @@ impl Global {
         if !demo.exists() && installed_profile().exists() {
             return Ok(IdentitySource::Profile(Profile::load(&installed_profile())?));
         }
+        let portal = Path::new(INSTALLED_DIR).join("portal");
+        if !demo.exists()
+            && portal
+                .read_dir()
+                .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
+        {
+            return Err(CliError::usage(
+                format!("no network is named, and you may not read {}", portal.display()),
+                "run it with sudo to act as this machine's portal, or name a network with --network DIR or --profile FILE",
+            ));
+        }
         if !demo.exists() {
             return Err(CliError::usage(
                 format!("no network is named, and there is no ./{DEMO_DIR} here"),
-                "start one with `e2l demo`, or name yours with --network DIR or --profile FILE",
+                "name yours with --network DIR or --profile FILE, try one with `e2l demo`, or found one with `e2l portal init`",
             ));
         }
         Ok(IdentitySource::Network(
@@ -253,6 +266,43 @@ pub struct Settings {
     pub read_limit: u64,
     /// The refusals that the caller overrides.
     pub allowed: Vec<Override>,
+}
+
+impl Settings {
+    /// Returns the genesis of the network or profile.
+    ///
+    /// # Errors
+    /// The profile's genesis cannot be read or trusted.
+    pub fn genesis(&self) -> CliResult<Arc<GenesisFile>> {
+        Ok(match &self.place {
+            IdentitySource::Network(network) => Arc::clone(network.genesis()),
+            IdentitySource::Profile(profile) => Arc::new(read_genesis(&profile.genesis)?),
+        })
+    }
+
+    /// Returns where a network's directory has the contracts of the actor's peer.
+    pub fn chaincode_dir(&self) -> Option<PathBuf> {
+        let IdentitySource::Network(network) = &self.place else {
+            return None;
+        };
+        let actor = network.actor(self.actor.as_deref()).ok()?;
+        Some(network.actor_dir(actor).join("peer/chaincode")).filter(|directory| directory.is_dir())
+    }
+
+    /// Returns the default settings for a network's directory, whatever the environment says.
+    ///
+    /// # Errors
+    /// The directory has no network.
+    pub fn of_network(directory: &Path) -> CliResult<Self> {
+        let global = Global {
+            network: Some(directory.to_owned()),
+            ..Global::default()
+        };
+        global.resolve(&Environment {
+            variable: &|_| None,
+            directory,
+        })
+    }
 }
 
 /// Returns ` --network DIR` for a printed command, or nothing if `directory` is the default.

@@ -6,7 +6,7 @@ import { check } from "./checking.js";
 import { recall, remember } from "./memory.js";
 import { overview } from "./overview.js";
 import { prefer, request, takeSecret } from "./server.js";
-import { errorText, LANGUAGES, moment, setLanguage, t } from "./texts.js";
+import { errorText, LANGUAGES, moment, setLanguage, t, worded } from "./texts.js";
 
 /** @import { Holder, Provider } from "./server.js" */
 
@@ -69,6 +69,16 @@ const canonical = (answer, listed) => JSON.stringify(answer, (key, value) => {
   return value?.constructor === Object ? Object.fromEntries(Object.keys(value).sort().map((name) => [name, value[name]])) : value;
 });
 
+/** @param {{ answer?: object, failed?: string }} checked @param {object} answer @param {number | undefined} listed */
+const isFalse = (checked, answer, listed) => checked.failed || checked.answer && canonical(checked.answer, listed) !== canonical(answer, listed);
+
+/** @param {number} number */
+async function checkedBill(number) {
+  const { question, answer, proofs } = await (await worded(request(`/bills/${number}`))).json();
+  if (proofs.packed && holder && isFalse(await check(question, proofs.packed, holder.genesis, {}), answer, question.runs)) throw new Error(t("mark.failed"));
+  return answer;
+}
+
 async function show(loading = load()) {
   const own = (round += 1);
   const { error, question, answer, proofs, backed_up: backedUp } = await loading;
@@ -80,7 +90,7 @@ async function show(loading = load()) {
   }
   const mark = h("span", { class: "verdict soft", role: "status" }, t(proofs.packed ? "mark.checking" : `mark.${proofs}`));
   function draw() {
-    const context = { holder: /** @type {Holder} */ (holder), provider, mark, backedUp, reload: () => show() };
+    const context = { holder: /** @type {Holder} */ (holder), provider, mark, backedUp, checkedBill, reload: () => show() };
     view.replaceChildren(...nodes(question.ask === "bill" ? bill(answer, context) : overview(answer, context)));
     document.title = `${view.querySelector("h1")?.textContent} – ${provider.name}`;
   }
@@ -89,7 +99,7 @@ async function show(loading = load()) {
   const seen = recall(holder.customer);
   const checked = await check(question, proofs.packed, holder.genesis, seen.logs);
   if (own !== round) return;
-  if (checked.failed || checked.answer && canonical(checked.answer, question.runs) !== canonical(answer, question.runs)) {
+  if (isFalse(checked, answer, question.runs)) {
     return fail(t("mark.failed"), h("p", {}, t("mark.failed.next", { provider: provider.name })), checked.failed && h("p", { class: "soft" }, quote(checked.failed)));
   }
   if (checked.answer && (checked.changed || (seen.network ?? checked.network) !== checked.network)) {
@@ -99,7 +109,8 @@ async function show(loading = load()) {
   if (checked.answer) remember(holder.customer, checked);
   Object.assign(answer, checked.answer);
   mark.className = checked.answer ? "verdict mark" : "verdict soft";
-  mark.textContent = t(checked.answer ? "mark.checked" : "mark.unable");
+  const extent = answer.statement?.extras.length ? "mark.checked.extras" : "mark.checked";
+  mark.textContent = t(checked.answer ? extent : "mark.unable", { provider: provider.name });
   if (question.ask === "overview" && proofs.packed.length < REFRESHED_BYTES) refresh(own);
 }
 

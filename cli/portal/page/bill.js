@@ -1,6 +1,7 @@
 // One bill: its lines with their runs, and what the customer can do about it.
 import { action, save } from "../../console/page/actions.js";
 import { folded, h, name, note, numbers, quote, table } from "../../console/page/draw.js";
+import { comparison } from "./comparison.js";
 import { card, credited, form, isDue, numberOf, state } from "./overview.js";
 import { item, step, unit } from "./prices.js";
 import { request } from "./server.js";
@@ -116,7 +117,7 @@ function lineDetails(line, { lines, currency }) {
   /** @param {{ quantity: string, price: string }} part */
   const times = (part) => Number(part.price)
     ? `${quantity(part.quantity)} × ${t("plan.price", { price: money(part.price, currency), unit: unit(line) })}`
-    : t("bill.free", { quantity: quantity(part.quantity) });
+    : t("bill.free", { quantity: quantity(part.quantity), unit: unit(line) });
   return [
     ...(line.minimum ? [t("bill.minimum", { price: money(line.price, currency) })] : (line.tiers ?? [line]).map(times)),
     line.model && quote(t("plan.model", { model: line.model })),
@@ -165,7 +166,7 @@ function history({ said, summary, statement }, { provider }) {
     const words = reason || text;
     return item(t(`deed.${kind}`, { line, provider: provider.name }), [words && quote(words), moment(time)], kind !== "issue" && action(t("receipt"), receipt, "plain"));
   });
-  return card(t("history.title"), rows, note(t("history.note")));
+  return card(t("history.title"), rows, rows.length > 1 && note(t("history.note")));
 }
 
 /** @param {Bill} bill @param {number} [place] of a credit note */
@@ -207,6 +208,7 @@ export function bill(bill, context) {
       isDue(summary) && verdict.verdict !== "invalid" && [payment, iban && t("bill.transfer", { iban })].map((text) => text && h("p", {}, quote(text))),
       h("div", { class: "buttons" }, mayAccept && action(t("bill.accept"), accept, "primary"), downloads(bill))),
     creditNotes(bill),
+    comparison(bill, context),
     card(t("bill.lines"), amounts(bill, context), note(t(isOpen(summary) ? "bill.hint.dispute" : "bill.hint")),
       statement.lines.some((line) => line.reading) && note(t("reading.note", { provider: context.provider.name })),
       folded(t("bill.notes"), () => notes.map(({ text }) => h("small", { lang: "en" }, quote(text))))),

@@ -61,4 +61,5 @@ export async function prefer(change) {
  * @property {HTMLElement} mark says whether this browser has checked the view
  * @property {number} backedUp bills above this height cannot be opened yet
  * @property {() => Promise<void>} reload
+ * @property {(number: number) => Promise<import("./bill.js").Bill>} checkedBill fails unless the bill follows from its proofs, where it has any
  */

@@ -50,9 +50,12 @@ export function smallMoney(amount, currency) {
 }
 
 /** @param {string | number} number a decimal number or a fraction, such as `1/3` */
-export function quantity(number) {
+export const quantity = (number) => ratio(number).toLocaleString(texts.locale, { maximumFractionDigits: 4 });
+
+/** Reads a number that may be a fraction. @param {string | number} number */
+export function ratio(number) {
   const [above, below = 1] = String(number).split("/").map(Number);
-  return (above / below).toLocaleString(texts.locale, { maximumFractionDigits: 4 });
+  return above / below;
 }
 
 /**

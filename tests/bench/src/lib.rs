@@ -7,7 +7,7 @@
 //! | room | holds |
 //! |---|---|
 //! | `probe` | raw measurements: `/proc`, disks, metrics, latencies |
-//! | `format` | numbers, targets, charts and Markdown |
+//! | `format` | numbers, targets and Markdown |
 //! | `stage` | the network under test, its load, and the sampling of both |
 //! | `load` | one load and its report: plain `e2l bench` |
 //! | `alternatives` | the same work in PostgreSQL and DuckDB |
@@ -28,7 +28,6 @@ mod stage;
 mod suite;
 
 use crate::collector::CollectorArgs;
-use crate::format::write_file;
 use crate::load::measure::run_load;
 use clap::Parser;
 use e2l_cli::error::CliResult;
@@ -100,10 +99,6 @@ async fn run(args: &BenchArgs, format: Format) -> CliResult<()> {
     args.load.check()?;
     let report = run_load(&args.load, &stop).await?;
     report.print(format)?;
-    if let Some(path) = &args.load.svg {
-        write_file(path, &report.chart()?)?;
-        say!("\nthe chart is in {}", path.display());
-    }
     if let Some(directory) = &args.load.dir {
         say!("\nnetwork, ledgers and logs are in {}", directory.display());
     }

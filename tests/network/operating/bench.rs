@@ -83,30 +83,6 @@ fn check(report: &Value, what: &str) {
     );
 }
 
-/// Every tag is closed, in order, and no number is none.
-fn check_svg(path: &Path) {
-    let svg = std::fs::read_to_string(path).unwrap();
-    let mut open = Vec::new();
-    for tag in svg.split('<').skip(1) {
-        let (tag, _) = tag
-            .split_once('>')
-            .unwrap_or_else(|| panic!("a tag does not end: {tag}"));
-        let name = tag.split_whitespace().next().unwrap();
-        assert_eq!(tag.matches('"').count() % 2, 0, "{tag}");
-        match name.strip_prefix('/') {
-            Some(closed) => assert_eq!(open.pop(), Some(closed), "{svg}"),
-            None if tag.ends_with('/') => {}
-            None => open.push(name),
-        }
-    }
-    assert!(open.is_empty(), "{open:?}");
-    assert!(
-        svg.starts_with("<svg ") && !svg.contains("NaN") && !svg.contains("inf"),
-        "{svg}"
-    );
-    assert!(svg.contains("Throughput") && svg.contains("Latency"), "{svg}");
-}
-
 #[test]
 fn one_load_in_closed_and_one_in_open_loop() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|failed| failed.into_inner());
@@ -123,8 +99,7 @@ fn one_load_in_closed_and_one_in_open_loop() {
             200,
         ),
     ] {
-        let arguments = [load, &["--svg", "chart.svg"]].concat();
-        let output = bench(&arguments, directory.path());
+        let output = bench(load, directory.path());
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{what}: {said}");
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -134,7 +109,6 @@ fn one_load_in_closed_and_one_in_open_loop() {
             report["events_per_block"].as_f64() > Some(20.0),
             "{what}: events are gathered"
         );
-        check_svg(&directory.path().join("chart.svg"));
     }
 }
 
@@ -194,7 +168,6 @@ fn the_suite_writes_a_report_of_every_row() {
     };
     for load in ["saturated", "lasting", "rate-200", "containers-300"] {
         check(&read(load), load);
-        check_svg(&reports.join(format!("{load}.svg")));
     }
     let none = |report: &Value| report["accounts"]["lost"] == 0 && report["accounts"]["duplicated"] == 0;
     let failover = read("failover");

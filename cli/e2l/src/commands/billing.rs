@@ -423,8 +423,7 @@ fn call_of(message: &Message) -> CliResult<Call> {
 fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
     match deed {
         _ if why.starts_with("this is no message") => DEPLOY.to_owned(),
-        _ if let Some(rest) = why.strip_prefix("only ").filter(|rest| !rest.starts_with("the ")) => {
-            let actor = rest.split([' ', ',']).next().unwrap_or_default();
+        _ if let Some(actor) = entitled_actor(why) => {
             format!(
                 "run it with --actor {}, or with that actor's --profile",
                 quoted(actor)
@@ -453,5 +452,46 @@ fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
             Some(_) => "`e2l statement list` shows the state of each statement".to_owned(),
             None => format!("`e2l tariff show {issuer}/{tariff}` shows the state of the tariff"),
         },
+    }
+}
+
+/// Returns the actor that may send a message, if the reason of its rejection is that the caller may not.
+fn entitled_actor(why: &str) -> Option<&str> {
+    let is_about_sender = [" may say that", " its tariffs", " its plans", " its statements"]
+        .iter()
+        .any(|end| why.ends_with(end));
+    why.strip_prefix("only ")
+        .filter(|_| is_about_sender)?
+        .split([' ', ','])
+        .next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hint_names_an_actor_only_if_the_sender_was_wrong() {
+        let hint = |why| {
+            remedy(
+                why,
+                &message_about(
+                    &"provider/shop".parse().unwrap(),
+                    TariffAction::Cancel { statement: 1 },
+                ),
+            )
+        };
+        assert!(hint("only user, who pays, may say that").starts_with("run it with --actor user,"));
+        assert!(hint("only provider publishes its plans").starts_with("run it with --actor provider,"));
+        assert!(
+            hint("only the last statement can be cancelled, and only before it is accepted")
+                .contains("statement credit")
+        );
+        for why in [
+            "only a plan has `notice_days`",
+            "only one line can be the `minimum`",
+        ] {
+            assert_eq!(entitled_actor(why), None);
+        }
     }
 }

@@ -12,6 +12,7 @@ pub use erase::erase;
 pub use import::import;
 
 use crate::commands::billing::accounts;
+use crate::commands::reading::{self, ReadingCommand};
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
@@ -42,8 +43,9 @@ pub enum CustomerCommand {
     },
     /// Add and update the customers of a CSV file: all rows, or none
     ///
-    /// The columns are customer, plan, projects and from, and optionally name, address, postcode, city, country, tax_number
-    /// and email. A row says what a customer has from that day on, so a repeated import changes nothing.
+    /// The columns are customer, plan, projects and from, and optionally name, address, postcode, city, country, tax_number,
+    /// email, vat, reference, peppol_id and language. A row says what a customer has from that day on, so a repeated import
+    /// changes nothing.
     Import {
         /// The file, as a spreadsheet saves it
         #[arg(value_name = "FILE.csv")]
@@ -81,6 +83,9 @@ pub enum CustomerCommand {
     Charge(AmountArgs),
     /// Note a credit for the next bill
     Credit(AmountArgs),
+    /// Hand in or list readings of volumes, traffic and the like
+    #[command(subcommand)]
+    Reading(ReadingCommand),
     /// Print a new link to a customer's page on the portal
     Link {
         /// The account's handle
@@ -111,6 +116,7 @@ impl CustomerCommand {
     pub fn role(&self) -> Role {
         match self {
             Self::List | Self::Show { .. } | Self::Import { dry_run: true, .. } => Role::Client,
+            Self::Reading(command) => command.role(),
             _ => Role::Finance,
         }
     }
@@ -148,6 +154,7 @@ pub async fn run(session: &Session, command: &CustomerCommand) -> CliResult<()> 
         } => link::revoke(session, handle).await,
         CustomerCommand::Link { handle, days, .. } => link::create(session, handle, *days).await,
         CustomerCommand::Import { file, dry_run } => import::run(session, file, *dry_run).await,
+        CustomerCommand::Reading(command) => reading::run(session, command).await,
         CustomerCommand::List => show::list(session).await,
         CustomerCommand::Show { handle } => show::one(session, handle).await,
         CustomerCommand::Change {

@@ -1,6 +1,7 @@
 //! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check
 //! itself.
 
+use crate::commands::portal::health;
 use crate::commands::statement::stamp;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -43,8 +44,8 @@ pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> Cl
     }
     if directories.is_empty() && settings.is_none() {
         return Err(CliError::usage(
-            "no network is named, and no peer or collector is installed here",
-            "add --network DIR, or name the directory of a peer or collector",
+            "no network is named, and no peer or collector is set up here",
+            "add --network DIR, or name the directory of a peer or collector. A provider alone begins with `e2l portal init`",
         ));
     }
     let (mut checkup, mut is_passed) = (Checkup::default(), true);
@@ -58,6 +59,7 @@ pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> Cl
                 .check_member(session.genesis_file(), session.identity(), contacts)
                 .await;
             stamp::try_authorities(&session, &mut checkup).await;
+            health::check(&session, &mut checkup);
         }
     }
     for directory in &directories {

@@ -5,6 +5,8 @@ pub mod backup;
 mod relocate;
 mod replace;
 
+pub use audit::audit_files;
+
 use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;

@@ -1,11 +1,15 @@
 //! `e2l portal`: serves the customers' page and the provider's API, and manages its keys and unsent messages.
 
 mod backend;
+pub mod health;
 mod init;
+mod installation;
 mod keys;
 mod outbox;
+mod restore;
 
 pub use init::run as init;
+pub use restore::run as restore;
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -34,6 +38,11 @@ pub struct PortalArgs {
 pub enum PortalCommand {
     /// Found a network for a provider alone: a peer, a collector and the portal
     Init(init::InitArgs),
+    /// Bring a provider alone back from its keys and its newest backup
+    ///
+    /// It installs the backup's ledger and customers, and resumes the ledger with a new signing key. The steps are in
+    /// deploy/provider/README.md.
+    Restore(restore::RestoreArgs),
     /// Create, list and revoke the keys of the API
     #[command(subcommand)]
     Key(keys::KeyCommand),
@@ -58,7 +67,7 @@ pub async fn run(session: &Session, args: &PortalArgs) -> CliResult<()> {
         Some(PortalCommand::Outbox { retry, dismiss }) => {
             return outbox::run(session, *retry, dismiss.as_deref());
         }
-        Some(PortalCommand::Init(_)) | None => {}
+        Some(PortalCommand::Init(_) | PortalCommand::Restore(_)) | None => {}
     }
     let unusable = |why| {
         CliError::usage(

@@ -1,4 +1,4 @@
-//! `e2l reading`: hands in and lists readings of what no container engine reports (docs/spec/readings.md).
+//! `e2l customer reading`: hands in and lists readings of what no container engine reports (docs/spec/readings.md).
 
 mod fields;
 mod import;
@@ -20,7 +20,7 @@ use e2l_ledger::event::labels::OWNER;
 use e2l_portal::NewReading;
 use std::path::PathBuf;
 
-/// Subcommands of `e2l reading`.
+/// Subcommands of `e2l customer reading`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum ReadingCommand {
     /// Hand in one reading for an owner
@@ -32,7 +32,7 @@ pub enum ReadingCommand {
     /// Hand in the readings of a CSV file; a bad row stops all
     ///
     /// The columns are project (or e2l.owner=VALUE in it), name and value, and optionally resource, kind (level or counter),
-    /// time and holds, written as for `e2l reading add`. Rows with a time count once, however often they are imported. A file
+    /// time and holds, written as for `e2l customer reading add`. Rows with a time count once, however often they are imported. A file
     /// has at most 50,000 rows.
     Import {
         /// The file, or - for standard input
@@ -61,7 +61,7 @@ impl OwnerArgs {
     }
 }
 
-/// Arguments of `e2l reading add`.
+/// Arguments of `e2l customer reading add`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AddArgs {
     /// The name by which a plan's line bills it, such as volume
@@ -85,7 +85,7 @@ pub struct AddArgs {
     holds: Option<String>,
 }
 
-/// Arguments of `e2l reading list`.
+/// Arguments of `e2l customer reading list`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ListArgs {
     #[command(flatten)]
@@ -108,7 +108,7 @@ impl ReadingCommand {
     }
 }
 
-/// Runs a subcommand of `e2l reading`.
+/// Runs a subcommand of `e2l customer reading`.
 ///
 /// # Errors
 /// A reading is not valid, the ledger refuses it, or no peer answers.

@@ -163,7 +163,7 @@ impl FromStr for StatementName {
             .rsplit_once('/')
             .and_then(|(tariff, number)| Some((tariff.parse().ok()?, number.parse().ok()?)));
         let (tariff, number) =
-            parsed.ok_or("a statement is named ISSUER/TARIFF/NUMBER, such as provider/shop/1")?;
+            parsed.ok_or("\n  a statement is named ISSUER/TARIFF/NUMBER, such as provider/shop/1;\n  `e2l statement list` has the name beside each invoice's number")?;
         Ok(Self { tariff, number })
     }
 }

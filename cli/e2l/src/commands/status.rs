@@ -5,14 +5,17 @@ mod evidence;
 pub mod incidents;
 pub mod peers;
 mod storage;
+mod verdict;
 mod view;
 
+use crate::commands::portal::health;
 use crate::error::CliResult;
-use crate::output::{Format, Listing, Table};
+use crate::output::{Format, Listing, Table, Terminal};
 use crate::session::Session;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::io::Write;
+use verdict::Verdict;
 
 /// Arguments of `e2l status`.
 #[derive(Debug, Clone, clap::Args)]
@@ -57,38 +60,59 @@ pub async fn run(session: &Session, args: &StatusArgs) -> CliResult<()> {
     }
 }
 
-/// Shows all peers and collectors, and counts incidents and evidence. The exit code is that of `status
+/// Shows a verdict, all peers and collectors, and counts incidents and evidence. The exit code is that of `status
 /// peers`.
 async fn overview(session: &Session) -> CliResult<()> {
     let answers = peers::ask_all(session).await;
-    let incidents = incidents::count_by_actor(session, &answers).await;
-    let evidence = async { CliResult::Ok(session.verifier()?.evidence().await?.len()) }.await;
     // A part that fails must not hide the comparison of the peers, which says why each does not answer.
-    let shown = if session.format() == Format::Table {
-        peers::print(session, &answers)?;
-        writeln!(std::io::stdout())?;
-        let shown = collectors::run(session).await;
+    let (incidents, evidence, collectors) = futures::join!(
+        incidents::count_by_actor(session, &answers),
+        async { CliResult::Ok(session.verifier()?.evidence().await?.len()) },
+        collectors::Collectors::read(session),
+    );
+    let objects = collectors.as_ref().ok().map(|collectors| &*collectors.objects);
+    let verdict = Verdict::of(
+        &answers,
+        objects,
+        evidence.as_ref().ok().copied(),
+        health::fault(session),
+    );
+    if session.format() == Format::Table {
+        // People read the overview, also from a pipe or a mail. The subcommands have every column.
+        let terminal = Terminal::stdout();
+        let terminal = Terminal {
+            width: terminal.width.or(Some(80)),
+            ..terminal
+        };
+        let ((style, line), peers) = (verdict.line(), peers::overview(&answers).render(terminal));
+        write!(
+            std::io::stdout(),
+            "{}\n\n{peers}",
+            terminal.paint(style, &terminal.wrap(&line, "  "))
+        )?;
+        if let Ok(collectors) = &collectors {
+            write!(std::io::stdout(), "\n{}", collectors.table.render(terminal))?;
+            collectors.notes.iter().for_each(|note| session.note(note));
+        }
         if let (Ok(incidents), Ok(evidence)) = (&incidents, &evidence) {
             note_findings(session, incidents, *evidence);
         }
-        shown
     } else {
-        let collectors = collectors::objects(session).await;
         let listing = Listing {
-            columns: &["peers", "collectors", "incidents", "evidence"],
+            columns: &["peers", "collectors", "incidents", "evidence", "verdict"],
             items: &[json!({
+                "verdict": verdict,
                 "peers": answers,
-                "collectors": collectors.as_ref().ok(),
+                "collectors": objects,
                 "incidents": incidents.as_ref().ok(),
                 "evidence": evidence.as_ref().ok(),
             })],
             table: Table::new([]),
         };
         listing.print_one(session.format())?;
-        collectors.map(drop)
-    };
+    }
     peers::judge(&answers, session)
-        .and(shown)
+        .and(collectors)
         .and(incidents)
         .and(evidence)
         .map(drop)
@@ -105,7 +129,5 @@ fn note_findings(session: &Session, incidents: &BTreeMap<String, usize>, evidenc
         session.note(&format!(
             "pieces of evidence: {evidence}; see `e2l status evidence`"
         ));
-    } else if damaged.is_empty() {
-        session.note("the peers that answer have no incidents, and there is no evidence against anybody");
     }
 }

@@ -125,7 +125,11 @@ impl TariffCommand {
 pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
-        TariffCommand::Publish { file } => plans::publish(session, file).await,
+        TariffCommand::Publish { file } => {
+            // It is the first command after the installation, when the peer may still be starting.
+            session.wait_for_peers().await;
+            plans::publish(session, file).await
+        }
         TariffCommand::Agree(args) => agree(session, args).await,
         TariffCommand::Decline { tariff } => {
             close(session, tariff, "declined", |version| TariffAction::Decline {

@@ -60,10 +60,9 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
         IdentitySource::Profile(profile) => Some(profile),
         IdentitySource::Network(_) => None,
     });
-    let anchor = match (&args.genesis, settings.as_ref().map(|settings| &settings.place)) {
+    let anchor = match (&args.genesis, &settings) {
         (Some(genesis), _) => Some(trusted(genesis)?),
-        (None, Some(IdentitySource::Profile(profile))) => Some(trusted(&profile.genesis)?),
-        (None, Some(IdentitySource::Network(network))) => Some(Anchor::checked(&network.genesis().genesis)),
+        (None, Some(settings)) => Some(Anchor::checked(&settings.genesis()?.genesis)),
         (None, None) => None,
     };
     let bytes = read_bytes(&args.file)?;
@@ -343,7 +342,7 @@ mod tests {
     use crate::Exit;
 
     /// Files of a network in which chaincodes `collector` and `eventdb` are active.
-    /// `tests/proof_files/README.md` says what they are.
+    /// Every proof in them holds, but most files make a misleading claim.
     fn place(name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("tests/proof_files")

@@ -39,7 +39,7 @@ impl Column {
     }
 
     /// Marks a column of names. Names are truncated in the middle, and never so much that two different names
-    /// look the same.
+    /// look the same. [`shrink`](Self::shrink) sets the width below which optional columns are dropped first.
     pub fn names(mut self) -> Self {
         self.is_name = true;
         self
@@ -180,8 +180,12 @@ impl Layout {
             let names = (0..columns.len()).filter(|i| columns[*i].is_name);
             let distinct =
                 Vec::from_iter(names.map(|i| (i, distinct_width(rows.iter().filter_map(|row| row.get(i))))));
-            for least in [READABLE_NAME, SHORTEST_NAME] {
+            for is_last_resort in [false, true] {
                 for (i, distinct) in &distinct {
+                    let least = match is_last_resort {
+                        false => columns[*i].least.unwrap_or(READABLE_NAME),
+                        true => SHORTEST_NAME,
+                    };
                     layout.columns[*i].least = Some(least.max(*distinct));
                 }
                 layout.squeeze(width);

@@ -84,10 +84,11 @@ pub struct NewCreditNote {
     pub text: String,
     /// The line whose taxes it has, if the lines have different ones.
     #[schema(minimum = 1, maximum = 100_000)]
+    #[serde(default, deserialize_with = "crate::bills::optional_integer")]
     pub line: Option<u32>,
 }
 
-/// A reading, written as in a row of `e2l reading import`.
+/// A reading, written as in a row of `e2l customer reading import`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewReading {

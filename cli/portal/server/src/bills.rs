@@ -9,6 +9,7 @@ use e2l_billing::Record;
 use e2l_billing::contract::is_text;
 use e2l_query::BillSummary;
 use serde::de::Error;
+use serde::de::IntoDeserializer;
 use serde::{Deserialize, Deserializer};
 use utoipa::ToSchema;
 
@@ -31,6 +32,16 @@ fn integer<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<u3
         .to_string()
         .parse()
         .map_err(D::Error::custom)
+}
+
+/// Like [`integer`], or `null`.
+pub fn optional_integer<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> std::result::Result<Option<u32>, D::Error> {
+    let number = Option::<f64>::deserialize(deserializer)?;
+    number
+        .map(|number| integer(number.into_deserializer()))
+        .transpose()
 }
 
 impl From<NewDispute> for Reply {

@@ -47,6 +47,7 @@ pub use backend::{
     Attention, Backend, BillFile, BillFormat, Change, Changed, MonthEnd, MonthEndBill, NewCreditNote,
     NewReading, Origin, Proofs, ProvenAnswer, Recorded, Reply, Schedule, Wanted,
 };
+pub use background::{check_from_outside, newest_backup};
 pub use problem::{BadRow, Code, Problem};
 pub use settings::{Settings, check_url};
 pub use state::Portal;

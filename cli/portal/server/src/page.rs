@@ -31,7 +31,7 @@ macro_rules! files {
 const ASSETS: Assets = Assets(files! {
     "console/page/style.css" "console/page/abi.js" "console/page/actions.js" "console/page/chart.js" "console/page/draw.js"
     "portal/page/portal.css" "portal/page/app.js" "portal/page/bill.js" "portal/page/checking.js" "portal/page/memory.js"
-    "portal/page/overview.js" "portal/page/readings.js"
+    "portal/page/comparison.js" "portal/page/overview.js" "portal/page/readings.js"
     "portal/page/prices.js" "portal/page/server.js" "portal/page/texts.js" "portal/page/worker.js"
 });
 

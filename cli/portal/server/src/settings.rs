@@ -19,7 +19,8 @@ pub struct Settings {
     pub(crate) logo: Option<PathBuf>,
     pub(crate) language: Language,
     pub(crate) bills: PathBuf,
-    pub(crate) backups: PathBuf,
+    /// The directory of backups.
+    pub backups: PathBuf,
     pub(crate) month_end_day: Option<u8>,
     pub(crate) mail: MailSettings,
     pub(crate) webhook: WebhookSettings,

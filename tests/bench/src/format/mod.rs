@@ -1,14 +1,13 @@
-//! The presentation of results: numbers, targets, charts and Markdown.
+//! The presentation of results: numbers, targets and Markdown.
 
 pub mod bars;
-pub mod chart;
 pub mod figures;
 pub mod markdown;
 
 use e2l_cli::error::{CliError, CliResult};
 use std::path::Path;
 
-/// Writes a report or chart.
+/// Writes a report.
 ///
 /// # Errors
 /// The file cannot be written.

@@ -1,6 +1,5 @@
 //! Runs one load, and assembles its report.
 
-use crate::load::proof_cost::proof_cost;
 use crate::load::report::{Parts, PeerReport, ProcessReport, Report, StageReport, Used, micros_per};
 use crate::probe::collector_stats::{CollectorStats, read_stats};
 use crate::probe::disk::DiskUse;
@@ -68,11 +67,8 @@ pub async fn measure(stage: &mut Stage, args: &LoadArgs) -> CliResult<Report> {
         stages: stages(stage, &before, &sampler, events),
         peers: peers(stage, &before, &cluster, events),
         timeline: sampler.timeline.seconds(start, end),
-        proofs: Default::default(),
         compacted_bytes: 0,
     };
-    say!("Reading the ledger back...");
-    parts.proofs = proof_cost(stage, events, cluster.final_height()).await?;
     parts.compacted_bytes = compacted_bytes(stage).await?;
     Ok(Report::new(args, &stats, parts))
 }

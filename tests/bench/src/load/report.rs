@@ -1,8 +1,5 @@
 //! The results of one load, as they appear in JSON.
 
-use crate::format::chart::chart;
-use crate::format::figures::{figure, grouped};
-use crate::load::proof_cost::ProofCost;
 use crate::probe::collector_stats::CollectorStats;
 use crate::probe::disk::DiskUse;
 use crate::probe::histogram::Latency;
@@ -64,8 +61,6 @@ pub struct Report {
     /// The fsyncs of the write-ahead logs per block, averaged over the peers; `None` if they do not report
     /// them.
     pub fsyncs_per_block: Option<f64>,
-    /// Costs of signatures and verified reads.
-    pub proofs: ProofCost,
     /// Each process.
     pub processes: Vec<ProcessReport>,
     /// The peers' CPU time by thread name.
@@ -231,8 +226,6 @@ pub struct Parts {
     pub timeline: Vec<Second>,
     /// See [`Report::compacted_bytes_per_event`]: all bytes.
     pub compacted_bytes: u64,
-    /// See [`Report::proofs`].
-    pub proofs: ProofCost,
 }
 
 impl Report {
@@ -280,7 +273,6 @@ impl Report {
             blocks,
             events_per_block: stats.events as f64 / blocks.max(1) as f64,
             fsyncs_per_block: parts.fsyncs_per_block,
-            proofs: parts.proofs,
             agreed,
             notes: notes(parts.filesystem, parts.fsyncs_per_block.is_some()),
             processes: parts.processes,
@@ -327,25 +319,6 @@ impl Cpu {
             collectors,
             generator,
         }
-    }
-}
-
-impl Report {
-    /// Draws throughput and latency over time, as SVG.
-    ///
-    /// # Errors
-    /// As for [`chart`].
-    pub fn chart(&self) -> CliResult<String> {
-        let title = format!("event2ledger: {}", self.load);
-        let subtitle = format!(
-            "{} events, {} CPUs for all processes; final on all peers {}/s; latency p50 {} ms, p99 {} ms",
-            grouped(self.events),
-            self.cpus,
-            figure(self.events_per_second),
-            figure(self.latency_ms.p50),
-            figure(self.latency_ms.p99)
-        );
-        chart(&title, &subtitle, &self.timeline)
     }
 }
 

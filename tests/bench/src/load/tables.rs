@@ -1,14 +1,13 @@
 //! Prints the report of one load, as tables or as JSON or CSV.
 
 use crate::format::figures::{grouped, megabytes};
-use crate::load::proof_cost::ReadCost;
 use crate::load::report::Report;
 use e2l_cli::error::CliResult;
 use e2l_cli::output::{Cell, Column, Format, Listing, Style, Table, Terminal};
 use std::io::Write;
 
 /// Fields of a report, for CSV.
-const COLUMNS: [&str; 28] = [
+const COLUMNS: [&str; 27] = [
     "release",
     "cpus",
     "filesystem",
@@ -32,7 +31,6 @@ const COLUMNS: [&str; 28] = [
     "blocks",
     "events_per_block",
     "fsyncs_per_block",
-    "proofs",
     "processes",
     "stages",
     "peers",
@@ -59,7 +57,6 @@ impl Report {
     fn people(&self, terminal: Terminal) -> String {
         let parts = [
             self.summary().render(terminal),
-            self.proof_table().render(terminal),
             self.process_table().render(terminal),
             self.stage_table().render(terminal),
             self.peer_table().render(terminal),
@@ -146,33 +143,6 @@ impl Report {
             .fsyncs_per_block
             .map_or_else(|| "-".to_owned(), |syncs| format!("{syncs:.2}"));
         row("fsyncs", syncs, "per block and peer");
-        table
-    }
-
-    fn proof_table(&self) -> Table {
-        let mut table = Table::new([
-            Column::new("PROOFS").shrink(20),
-            Column::new("EVENTS/s").right(),
-            Column::new("CPU µs / EVENT").right(),
-            Column::new("OF WHICH PEERS").right(),
-        ]);
-        let proofs = &self.proofs;
-        let mut read = |name: &str, cost: &ReadCost| {
-            table.push(vec![
-                name.into(),
-                grouped(cost.events_per_second.round() as u64).into(),
-                format!("{:.1}", cost.reader_us_per_event + cost.peers_us_per_event).into(),
-                format!("{:.1}", cost.peers_us_per_event).into(),
-            ]);
-        };
-        read("reading events back, verified", &proofs.verified);
-        read("the same unverified", &proofs.unverified);
-        table.push(vec![
-            "signing blocks and checking signatures".into(),
-            "".into(),
-            format!("{:.1}", proofs.endorsement_us_per_event).into(),
-            format!("{:.1}", proofs.endorsement_us_per_event).into(),
-        ]);
         table
     }
 

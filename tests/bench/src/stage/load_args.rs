@@ -34,9 +34,6 @@ pub struct LoadArgs {
     /// Keep network, ledgers and logs in this new directory
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// Write throughput and latency over time as a chart to this file
-    #[arg(long, value_name = "FILE")]
-    pub svg: Option<PathBuf>,
 }
 
 impl Default for LoadArgs {
@@ -49,7 +46,6 @@ impl Default for LoadArgs {
             containers: None,
             endless: false,
             dir: None,
-            svg: None,
         }
     }
 }

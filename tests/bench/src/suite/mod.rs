@@ -177,7 +177,6 @@ impl Suite<'_> {
             let Some(report) = self.note(&name, report)? else {
                 continue;
             };
-            write_file(&self.path(&name, "svg"), &report.chart()?)?;
             if let Err(error) = report.judge() {
                 self.fail(&name, &error);
             }

@@ -112,6 +112,13 @@ fn a_stamped_bill_is_valid_from_its_file_alone() {
 }
 
 #[test]
+fn restore_brings_back_bills_and_events_and_repeats_no_number() {
+    let directory = tempfile::tempdir().unwrap();
+    let (code, said) = run_python("provider.py", &[&binary("e2l"), directory.path()]);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
 #[ignore = "long"]
 fn a_write_that_is_repeated_while_the_ledger_stands_still_is_noted_once() {
     let provider = provider(3);

@@ -1,4 +1,4 @@
-//! Handing in readings: by `e2l reading`, by the portal's API, and by the script that reads Docker's volumes.
+//! Handing in readings: by `e2l customer reading`, by the portal's API, and by the script that reads Docker's volumes.
 
 use super::Provider;
 use e2l_reader::nano_of;
@@ -36,7 +36,7 @@ impl Provider {
             "readings.csv",
             format!("project,name,value,resource,kind,time,holds\n{rows}"),
         );
-        format!("reading import {file}")
+        format!("customer reading import {file}")
     }
 
     /// Returns the amounts of the lines of `c1`'s first bill.
@@ -84,7 +84,7 @@ fn readings_that_are_imported_twice_are_billed_once() {
     assert_eq!(provider.final_height(), height);
 
     let late = format!(
-        "reading add traffic 600GB --project shop --counter --at {}T12:00Z",
+        "customer reading add traffic 600GB --project shop --counter --at {}T12:00Z",
         provider.day(0, 2)
     );
     assert!(provider.says(&late).contains("are dropped: shop"));
@@ -122,7 +122,7 @@ fn a_bad_row_or_a_clients_key_records_nothing() {
         &provider.import_readings(&vec!["shop,volume,1B,,,,"; 50_001]),
         "may have 50000",
     );
-    provider.is_refused("reading add volume 12G --project shop", "no clear unit");
+    provider.is_refused("customer reading add volume 12G --project shop", "no clear unit");
 
     let as_client = |arguments: &[&str]| {
         let mut command = Command::new(binary("e2l"));
@@ -136,12 +136,12 @@ fn a_bad_row_or_a_clients_key_records_nothing() {
             .unwrap();
         (output.status.code(), said(&output))
     };
-    let (code, text) = as_client(&["reading", "add", "volume", "1GB", "--project", "shop"]);
+    let (code, text) = as_client(&["customer", "reading", "add", "volume", "1GB", "--project", "shop"]);
     assert!(
         code == Some(2) && text.contains("only admins and finance"),
         "{text}"
     );
-    let (code, text) = as_client(&["reading", "list", "--since", "100d"]);
+    let (code, text) = as_client(&["customer", "reading", "list", "--since", "100d"]);
     assert!(
         code == Some(0) && text.contains("2.0 GB") && text.contains("lapsed"),
         "{text}"
@@ -167,28 +167,31 @@ fn readings_are_listed_and_those_that_nobody_pays_are_warned_of() {
         ),
         ("volume 1GB --project shop --resource old --at 3d", None),
     ] {
-        let text = provider.says(&format!("reading add {reading}"));
+        let text = provider.says(&format!("customer reading add {reading}"));
         assert!(
             warning.map_or(!text.contains("warning"), |warning| text.contains(warning)),
             "{text}"
         );
     }
     assert_eq!(
-        texts(&provider.json("reading list"), "state"),
+        texts(&provider.json("customer reading list"), "state"),
         ["counter", "ended", "holds", "lapsed"]
     );
     assert_eq!(
-        texts(&provider.json("reading list --label c2"), "name"),
+        texts(&provider.json("customer reading list --label c2"), "name"),
         ["traffic"]
     );
     assert_eq!(
-        texts(&provider.json("reading list --project shop --since 1d"), "state"),
+        texts(
+            &provider.json("customer reading list --project shop --since 1d"),
+            "state"
+        ),
         ["ended", "holds"]
     );
     let table = succeed(
         provider
             .network
-            .e2l_command("provider", &["reading", "list"])
+            .e2l_command("provider", &["customer", "reading", "list"])
             .env("COLUMNS", "80"),
     );
     assert!(
@@ -204,7 +207,7 @@ fn the_events_contract_of_0_1_0_asks_for_its_upgrade() {
         .founders(1)
         .contract(&repository().join(old))
         .start();
-    let add = ["reading", "add", "volume", "1GB", "--project", "shop"];
+    let add = ["customer", "reading", "add", "volume", "1GB", "--project", "shop"];
     let text = said(&network.e2l("provider", &add));
     assert!(text.contains("`e2l chaincode propose eventdb`"), "{text}");
     network.run("provider", &["chaincode", "propose", "eventdb"]);
@@ -265,7 +268,7 @@ fn the_api_records_a_list_once_and_names_its_bad_readings() {
         malformed["error"].as_str().unwrap().contains("readings[0].value"),
         "{malformed}"
     );
-    assert_eq!(provider.json("reading list"), json!([]));
+    assert_eq!(provider.json("customer reading list"), json!([]));
 
     for (once, value) in [("first", "10GB"), ("second", "60GB"), ("first", "10GB")] {
         assert_eq!(

@@ -261,7 +261,11 @@ fn csv_is_never_json_and_no_file_is_read_for_ever() {
         ),
         (&["verify", "/dev/zero"], 2, "it has more than 256 MB"),
         (&["reconcile", "/dev/zero"], 2, "row 1 has more than 1 MB"),
-        (&["reading", "import", "/dev/zero"], 2, "it has more than 64 MB"),
+        (
+            &["customer", "reading", "import", "/dev/zero"],
+            2,
+            "it has more than 64 MB",
+        ),
     ] {
         let output = office.0.network.e2l("user", &[command, &["-o", "csv"]].concat());
         let said = said(&output);

@@ -38,7 +38,7 @@ fn shop() -> Scenario {
         (BEGIN, "address 3 --project idle"),
     ] {
         let command = format!(
-            "reading add {reading} --at {}",
+            "customer reading add {reading} --at {}",
             scenario.now / super::SECOND - ago
         );
         scenario
@@ -160,7 +160,7 @@ fn exports_prove_gpus_and_readings_and_version_1_keeps_its_columns() {
     verify(network, &readings, 0, valid);
 
     // A late reading adds earlier days, and an export without proofs has the same rows.
-    let late = "reading add volume 1GB --project shop --resource late --at 4d --holds 2d";
+    let late = "customer reading add volume 1GB --project shop --resource late --at 4d --holds 2d";
     network.run("provider", &Vec::from_iter(late.split(' ')));
     export(&scenario, "new", "readings", "parquet");
     assert_eq!(totals(&readings)["gb_hours"], 62.5);

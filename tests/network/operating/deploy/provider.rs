@@ -113,14 +113,18 @@ fn systemd_leads_to_a_link_and_survives_a_lost_disk() {
     // Without a backup, the portal takes one when it starts.
     run("systemctl stop e2l-portal; rm -r /var/lib/e2l/portal/backups; systemctl start e2l-portal");
     wait_until("a backup has the customer", TIMEOUT, || {
-        (run("cp -r /var/lib/e2l/portal/backups/2* /root/backup 2>/dev/null && echo taken || true").trim()
-            == "taken")
+        run("ls /var/lib/e2l/portal/backups")
+            .starts_with('2')
             .then_some(())
     });
+    assert!(run("e2l doctor").contains("on the portal's own disk"));
+    // A bind mount stands for the other machine's storage.
+    let restore = script(4, 5).replace("backup.example.org:/e2l", "--bind /root/backups");
     run(&format!(
-        "cd /root\n{}systemctl stop e2l-portal e2l-collector e2l-peer; rm -r /var/lib/e2l/*\n{}",
+        "cd /root\n{}systemctl stop e2l-portal e2l-collector e2l-peer; mv /var/lib/e2l/portal/backups .; chown -R 4711 backups
+        apt-get purge -y 'e2l*'; rm -r /var/lib/e2l; ln -s {}/*.deb .\n{restore}",
         script(3, 1),
-        script(4, 8)
+        fixture.dist.display(),
     ));
     wait_for_container(&fixture, &printed, get);
 }

@@ -24,7 +24,7 @@ use crate::{say, unix_now_nano};
 use draft::Draft;
 use e2l_devnet::sibling;
 use e2l_ledger::proof::Report;
-use e2l_ledger::{Canonical, Certificate, Digest};
+use e2l_ledger::{Canonical, Certificate, Digest, Header};
 use files::{Hex, ReportFile, VERSION};
 use signed::{SignedFile, approve};
 use std::collections::BTreeSet;
@@ -131,7 +131,41 @@ pub fn run(session: &Session, args: &ResumeArgs, peer: &Path) -> CliResult<()> {
     }
 }
 
-fn report(session: &Session, peer: &Path, address: Option<String>, out: &Path) -> CliResult<()> {
+/// Runs all steps for a network's only voter, and returns the base. `before_installing` gets it once the resume is known to be
+/// valid, and to keep the peer's ledger.
+///
+/// # Errors
+/// The peer runs, it has no readable final block, or the network has other voters.
+pub fn resume_alone(
+    session: &Session,
+    peer: &Path,
+    before_installing: impl FnOnce(&Header) -> CliResult<()>,
+) -> CliResult<Header> {
+    let (genesis, mut file) = (&session.genesis_file().genesis, own_report(session, peer, None)?);
+    if file.report.0.finality.is_none() {
+        return Err(CliError::refused(
+            "the backup's ledger is damaged or empty, or the peer's `data_dir` is not the default",
+            "name an older backup, or resume by hand (docs/how-to/recovery.md)",
+        ));
+    }
+    // The lost disk may have had a later resume than the backup knows, and collectors follow only a higher epoch than theirs.
+    // So the epoch is the highest allowed: the Unix time.
+    let Hex(report) = &mut file.report;
+    report.epoch = report.epoch.max(e2l_identity::unix_now().unsigned_abs() - 1);
+    let draft = Draft::new(genesis, &[file], BTreeSet::new(), BTreeSet::new())?;
+    draft.check_time(unix_now_nano())?;
+    let approved = approve(
+        genesis,
+        session.actor(),
+        &[SignedFile::new(&draft, session.signer())?],
+    )?;
+    before_installing(&draft.resume.base)?;
+    run_peer("retire", peer, &draft.resume.encode())?;
+    run_peer("install", peer, &approved.encode())?;
+    Ok(draft.resume.base)
+}
+
+fn own_report(session: &Session, peer: &Path, address: Option<String>) -> CliResult<ReportFile> {
     let report = Report::decode(&run_peer("report", peer, &[])?)
         .map_err(|error| CliError::usage(error, "install e2l and e2l-peer of the same release"))?;
     let file = ReportFile {
@@ -142,6 +176,11 @@ fn report(session: &Session, peer: &Path, address: Option<String>, out: &Path) -
     };
     file.verify(session.anchor())
         .map_err(|why| CliError::usage(why, "check --peer-config and --actor"))?;
+    Ok(file)
+}
+
+fn report(session: &Session, peer: &Path, address: Option<String>, out: &Path) -> CliResult<()> {
+    let file = own_report(session, peer, address)?;
     files::write(out, &file)?;
     let Hex(report) = &file.report;
     let final_height = report.finality.as_ref().map_or(0, |proof| proof.header.height);

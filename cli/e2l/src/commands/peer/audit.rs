@@ -5,20 +5,24 @@ mod offline;
 
 use self::export::Export;
 use self::offline::{LedgerFiles, Offline, Replayer};
+use crate::commands::verify::no_genesis;
 use crate::error::{CliError, CliResult, Exit};
 use crate::files::checkpoint;
 use crate::output::progress::Progress;
-use crate::output::{Cell, Column, Listing, Style, Table};
-use crate::session::Session;
+use crate::output::{Cell, Column, Format, Listing, Style, Table};
+use crate::session::{Session, say_wrapped};
+use crate::settings::{Environment, Global};
 use e2l_client::{LedgerClient, VerifyError};
+use e2l_devnet::{NetworkDir, read_genesis};
 use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof};
-use e2l_ledger::{Block, Canonical, Digest};
+use e2l_ledger::{Block, Canonical, Digest, GenesisFile};
 use e2l_reader::{Checkpoint, learn_changes};
 use e2l_transport::ClientError;
 use futures::StreamExt;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Maximum number of concurrent requests to one peer.
 pub(super) const AT_ONCE: usize = 8;
@@ -29,9 +33,12 @@ pub struct AuditArgs {
     /// Audit only this actor's peer; repeatable [default: all voters' peers]
     #[arg(long = "of", value_name = "ACTOR")]
     pub of: Vec<String>,
-    /// Audit the `data_dir` of a stopped peer instead, without changing it
+    /// Audit the `data_dir` of a stopped peer or a backup instead, without changing it. This needs no key
     #[arg(long, value_name = "DIR", conflicts_with = "of")]
     pub data_dir: Option<PathBuf>,
+    /// With --data-dir: your copy of the genesis [default: your network's, or else the one beside that directory]
+    #[arg(long, value_name = "FILE", requires = "data_dir")]
+    pub genesis: Option<PathBuf>,
     /// Execute every transaction again, and compare each result and state root
     #[arg(long)]
     pub replay: bool,
@@ -77,52 +84,94 @@ const FIELDS: [&str; 7] = [
     "finding",
 ];
 
-/// Runs the command.
+/// Audits the ledger in a data directory, without an identity or a peer.
+///
+/// # Errors
+/// Exit 1 when the ledger is false, 2 when a file cannot be read.
+pub fn audit_files(
+    args: &AuditArgs,
+    data_dir: &Path,
+    global: &Global,
+    around: &Environment<'_>,
+) -> CliResult<()> {
+    let settings = global
+        .names_a_network(around)
+        .then(|| global.resolve(around))
+        .transpose()?;
+    let genesis = match (&args.genesis, &settings) {
+        (Some(file), _) => Arc::new(read_genesis(file)?),
+        (None, Some(settings)) => settings.genesis()?,
+        (None, None) => {
+            let file = data_dir.join("..").join(NetworkDir::GENESIS);
+            if !file.exists() {
+                return Err(no_genesis(&format!(
+                    "{} has no genesis beside it",
+                    data_dir.display()
+                )));
+            }
+            let genesis = read_genesis(&file)?;
+            let note = format!(
+                "the genesis is the ledger's own: compare its fingerprint with yours\n{}",
+                genesis.genesis.digest()
+            );
+            say_wrapped(Style::Warn, &note);
+            Arc::new(genesis)
+        }
+    };
+    let (format, path) = match &settings {
+        Some(settings) => (settings.format, settings.checkpoint.clone()),
+        None => (global.format(around)?, global.checkpoint(around, None)),
+    };
+    let beside = Some(data_dir.join("../chaincode")).filter(|directory| directory.is_dir());
+    let components = (args.chaincode_dir.clone().or(beside)).or_else(|| settings?.chaincode_dir());
+    let trusted = Anchor::checked(&genesis.genesis);
+    let known = read_checkpoint(path.as_deref(), &trusted)?;
+    let offline = Offline::new(&genesis, components.clone())?;
+    let export = export(args, &genesis, components.as_deref())?;
+    // The files list all configuration changes since the genesis, so start with an anchor that knows only the genesis.
+    let anchor = &trusted.afresh();
+    let consumers = BlockConsumers(args.replay.then(|| offline.replayer()).transpose()?, export);
+    let mut audited = AuditResult::of(data_dir.display().to_string());
+    let mut auditor = Auditor::new(anchor, anchor.genesis_header().clone());
+    audited.finding = read(
+        &mut auditor,
+        (offline.ledger(data_dir)?, anchor),
+        consumers,
+        &mut audited,
+    )
+    .err();
+    audited.take(&auditor);
+    // The files may contain a resume that has dropped the checkpoint's block. So check the checkpoint again.
+    trusted.learn_all(anchor);
+    read_checkpoint(path.as_deref(), &trusted)?;
+    audited.contains(known);
+    let all = [audited];
+    print(format, &all)?;
+    verdict(&all, args)?;
+    move_checkpoint(path.as_deref(), anchor, &all)
+}
+
+fn read_checkpoint(path: Option<&Path>, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
+    path.map_or(Ok(None), |path| checkpoint::read(path, anchor))
+}
+
+/// Audits running peers.
 ///
 /// # Errors
 /// Exit 1 when a ledger is false or two differ, 2 when a peer does not answer.
 pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let anchor = session.anchor();
-    let read_checkpoint = || {
-        let path = session.checkpoint();
-        path.map_or(Ok(None), |path| checkpoint::read(path, anchor))
-    };
-    let known = read_checkpoint()?;
+    let known = read_checkpoint(session.checkpoint(), anchor)?;
     let mut all = Vec::new();
-    let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
-    let export = export(session, args)?;
-    if let Some(data_dir) = &args.data_dir {
-        // The peer's files list all configuration changes since the genesis, so start with an anchor that
-        // knows only the genesis. The checkpoint is compared afterwards.
-        let anchor = &anchor.afresh();
-        let replayer = args.replay.then(|| offline.replayer()).transpose()?;
-        let ledger = offline.ledger(data_dir)?;
-        let mut audited = AuditResult::of(data_dir.display().to_string());
-        let mut auditor = Auditor::new(anchor, session.genesis_header());
-        audited.finding = read(
-            &mut auditor,
-            (ledger, anchor),
-            BlockConsumers(replayer, export),
-            &mut audited,
-        )
-        .err();
-        audited.take(&auditor);
-        // The files may contain a resume that has dropped the checkpoint's block. So check the checkpoint
-        // again.
-        session.anchor().learn_all(anchor);
-        read_checkpoint()?;
-        audited.contains(known);
-        all.push(audited);
-        print(session, &all)?;
-        verdict(session, &all, args.replay)?;
-        return move_checkpoint(session, anchor, &all);
-    }
+    let components = args.chaincode_dir.clone().or_else(|| session.chaincode_dir());
+    let offline = Offline::new(session.genesis_file(), components.clone())?;
+    let export = export(args, session.genesis_file(), components.as_deref())?;
     // Audit the current voters. If a peer withholds or forges the configuration, its audit below finds that.
     let current = session.current_client().await;
     let client = current.unwrap_or_else(|_| session.client().clone());
     // Reading the configuration may have revealed a resume that dropped the checkpoint's block. So check the
     // checkpoint again.
-    read_checkpoint()?;
+    read_checkpoint(session.checkpoint(), anchor)?;
     for actor in actors(session, &args.of)? {
         let client = client.only(&actor).ok_or_else(|| {
             CliError::usage(
@@ -141,20 +190,20 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         all.push(audited);
     }
     let differs = first_difference(&all);
-    print(session, &all)?;
+    print(session.format(), &all)?;
     if let Some(difference) = differs {
         return Err(CliError::refused(
             difference,
             "both are endorsed by a quorum: `e2l status evidence` at both peers names who signed both",
         ));
     }
-    verdict(session, &all, args.replay)?;
-    move_checkpoint(session, anchor, &all)
+    verdict(&all, args)?;
+    move_checkpoint(session.checkpoint(), anchor, &all)
 }
 
 /// Begins the export that `--export` asks for. Only one ledger may be exported, because the files of two
 /// ledgers would be mixed.
-fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
+fn export(args: &AuditArgs, genesis: &GenesisFile, components: Option<&Path>) -> CliResult<Option<Export>> {
     let Some(directory) = &args.export else {
         return Ok(None);
     };
@@ -164,8 +213,7 @@ fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
             "name its actor with --of ACTOR, or a stopped peer's files with --data-dir",
         ));
     }
-    let components = args.chaincode_dir.clone().or_else(|| session.chaincode_dir());
-    Export::begin(directory, session.genesis_file(), components.as_deref()).map(Some)
+    Export::begin(directory, genesis, components).map(Some)
 }
 
 /// The optional consumers of each verified block: the replay and the export.
@@ -200,18 +248,21 @@ impl BlockConsumers {
 }
 
 /// Advances the user's checkpoint file, if there is one, to the newest audited block.
-fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[AuditResult]) -> CliResult<()> {
+fn move_checkpoint(path: Option<&Path>, anchor: &Anchor, all: &[AuditResult]) -> CliResult<()> {
     let newest = all.iter().filter_map(|audited| audited.newest.as_ref());
     let newest = newest.max_by_key(|proof| proof.header.height);
-    let (Some(path), Some(proof)) = (session.checkpoint(), newest) else {
+    let (Some(path), Some(proof)) = (path, newest) else {
         return Ok(());
     };
     checkpoint::write(path, anchor, proof)?;
-    session.note(&format!(
-        "the checkpoint {} is at height {}",
-        path.display(),
-        proof.header.height
-    ));
+    say_wrapped(
+        Style::Dim,
+        &format!(
+            "the checkpoint {} is at height {}",
+            path.display(),
+            proof.header.height
+        ),
+    );
     Ok(())
 }
 
@@ -334,9 +385,9 @@ fn first_difference(all: &[AuditResult]) -> Option<String> {
     None
 }
 
-fn print(session: &Session, all: &[AuditResult]) -> CliResult<()> {
+fn print(format: Format, all: &[AuditResult]) -> CliResult<()> {
     let mut table = Table::new([
-        Column::new("LEDGER OF"),
+        Column::new("LEDGER OF").names(),
         Column::new("BLOCKS").right(),
         Column::new("TRANSACTIONS").right(),
         Column::new("REFUSED").right(),
@@ -373,10 +424,10 @@ fn print(session: &Session, all: &[AuditResult]) -> CliResult<()> {
         items: &items,
         table,
     };
-    listing.print(session.format())
+    listing.print(format)
 }
 
-fn verdict(session: &Session, all: &[AuditResult], replayed: bool) -> CliResult<()> {
+fn verdict(all: &[AuditResult], args: &AuditArgs) -> CliResult<()> {
     let mut findings: BTreeMap<u8, String> = BTreeMap::new();
     for audited in all {
         let (exit, why) = match &audited.finding {
@@ -388,27 +439,34 @@ fn verdict(session: &Session, all: &[AuditResult], replayed: bool) -> CliResult<
             .entry(exit)
             .or_insert_with(|| format!("the ledger of {}: {why}", audited.actor));
     }
-    let next = "see `e2l status incidents` and `e2l status peer` of that actor, and compare with another's";
+    let (if_false, if_unreadable) = match args.data_dir {
+        Some(_) => (
+            "keep the files as they are, and compare them with another peer's or another backup",
+            "name the `data` directory of a stopped peer or of a backup, as a user who may read it",
+        ),
+        None => (
+            "see `e2l status incidents` and `e2l status peer` of that actor, and compare with another's",
+            "check that peer with `e2l status peers`, and audit again. On a slow line, raise --timeout",
+        ),
+    };
     match findings.pop_first() {
         None => {
             let tips = all.iter().map(|audited| audited.height);
             let (low, high) = (tips.clone().min().unwrap_or(0), tips.max().unwrap_or(0));
-            let executed = if replayed {
+            let executed = if args.replay {
                 "every transaction executed again, with the same results"
             } else {
                 "not executed again (--replay does)"
             };
             let which = if all.len() > 1 { "all agree" } else { "valid" };
-            session.note(&format!(
-                "{which} up to height {low}; the newest is {high}; {executed}"
-            ));
+            say_wrapped(
+                Style::Dim,
+                &format!("{which} up to height {low}; the newest is {high}; {executed}"),
+            );
             Ok(())
         }
-        Some((exit, why)) if exit == Exit::Refused as u8 => Err(CliError::refused(why, next)),
-        Some((_, why)) => Err(CliError::usage(
-            why,
-            "check that peer with `e2l status peers`, and audit again. On a slow line, raise --timeout",
-        )),
+        Some((exit, why)) if exit == Exit::Refused as u8 => Err(CliError::refused(why, if_false)),
+        Some((_, why)) => Err(CliError::usage(why, if_unreadable)),
     }
 }
 

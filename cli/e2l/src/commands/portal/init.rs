@@ -1,20 +1,21 @@
 //! `e2l portal init`: founds the network of a provider alone, in the directories that the packages and images use.
 
+use super::installation::{Installation, copy, give_to_owner};
 use crate::commands::network::cert::{IssueArgs, IssuedRole, issue_member};
 use crate::contracts::file::ContractFile;
 use crate::contracts::genesis::TermsOptions;
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
 use crate::say;
-use crate::settings::{Environment, Global, INSTALLED_DIR, parse_authorities};
+use crate::settings::{INSTALLED_DIR, Settings, parse_authorities};
 use crate::values::peer_address::peer_address;
 use e2l_customers::CustomerFile;
 use e2l_devnet::{NetworkOptions, Profile, create};
 use e2l_portal::check_url;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::Write;
 use std::net::SocketAddr;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 const ACTOR: &str = "provider";
@@ -54,9 +55,16 @@ fn checked_authorities(text: &str) -> Result<String, String> {
 /// # Errors
 /// A directory is in use, or cannot be written.
 pub fn run(args: &InitArgs) -> CliResult<()> {
-    let [keys, peer, collector, portal] =
-        ["keys", "peer", "collector", "portal"].map(|name| args.dir.join(name));
-    let settings = portal.join("portal.toml");
+    let installation = Installation::at(&args.dir);
+    let (
+        Installation {
+            keys,
+            peer,
+            collector,
+            portal,
+        },
+        settings,
+    ) = (&installation, installation.portal_settings());
     if settings.exists() {
         say!(
             "{} has a portal already. Its settings are in {}.",
@@ -65,7 +73,7 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         );
         return Ok(());
     }
-    for directory in [&keys, &peer, &collector, &portal] {
+    for directory in [keys, peer, collector, portal] {
         let made = fs::create_dir_all(&args.dir).and_then(|()| {
             fs::DirBuilder::new()
                 .recursive(true)
@@ -89,7 +97,7 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         collectors: [(ACTOR.to_owned(), 1)].into(),
         is_demo: false,
     };
-    let network = create(&keys.join("network"), &terms.load()?, &options)?;
+    let network = create(&installation.network(), &terms.load()?, &options)?;
     let home = network.actor_dir(ACTOR);
     // The portal faces the internet, so it gets no administrator's key.
     let finance = IssueArgs {
@@ -99,17 +107,7 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         out: home.join("portal"),
         authority: None,
     };
-    let global = Global {
-        network: Some(network.path().to_owned()),
-        ..Global::default()
-    };
-    issue_member(
-        &finance,
-        &global.resolve(&Environment {
-            variable: &|_| None,
-            directory: &args.dir,
-        })?,
-    )?;
+    issue_member(&finance, &Settings::of_network(network.path())?)?;
     CustomerFile::open(&finance.out.join(Profile::CUSTOMERS))?.set_portal_url(&args.url)?;
 
     // Without a proxy, it must listen where the links point.
@@ -133,8 +131,11 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
             .append(true)
             .open(finance.out.join("profile.toml"))?;
         writeln!(profile, "stamp_authorities = {authorities}")?;
-        for (from, to) in [("peer", &peer), ("collector-1", &collector), ("portal", &portal)] {
-            move_into(&home.join(from), to)?;
+        for (from, to) in [("peer", peer), ("collector-1", collector), ("portal", portal)] {
+            // They may be on different file systems.
+            copy(&home.join(from), to)?;
+            fs::remove_dir_all(home.join(from))?;
+            give_to_owner(to)?;
         }
         // It will have the mail server's password. It comes last, because it marks the directory as complete.
         File::options()
@@ -143,7 +144,7 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
             .mode(0o600)
             .open(&settings)?
             .write_all(text.as_bytes())?;
-        give_to_owner_of(&portal, &settings)
+        give_to_owner(portal)
     };
     finish().map_err(|error| CliError::file("write", &args.dir, &error))?;
     say!(
@@ -154,37 +155,14 @@ pub fn run(args: &InitArgs) -> CliResult<()> {
         "Give each customer its fingerprint when they sign up:\n  {}",
         network.genesis().genesis.digest()
     );
-    say!(
-        "Keep a copy of the keys in {} offline: a restore needs them.",
-        shell_quote(&args.dir)
-    );
-    say!("next: start the units, or in each of these directories its program:");
-    say!("  peer: e2l-peer\n  collector: e2l-collector\n  portal: e2l portal --profile profile.toml");
-    say!("then, in portal: e2l doctor --profile profile.toml");
-    Ok(())
-}
-
-fn give_to_owner_of(directory: &Path, path: &Path) -> io::Result<()> {
-    let owner = directory.metadata()?;
-    chown(path, Some(owner.uid()), Some(owner.gid()))
-}
-
-/// Moves a directory's content into another, which may be on another file system, and gives it to that one's owner.
-fn move_into(from: &Path, to: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let (source, target) = (entry.path(), to.join(entry.file_name()));
-        if source.is_dir() {
-            fs::create_dir(&target)?;
-            give_to_owner_of(to, &target)?;
-            move_into(&source, &target)?;
-        } else {
-            fs::copy(&source, &target)?;
-            File::open(&target)?.sync_all()?;
-            give_to_owner_of(to, &target)?;
-            fs::remove_file(&source)?;
-        }
+    say!("To survive a lost disk, keep a copy of the keys offline, and the backups on");
+    say!("another machine: see deploy/provider/README.md.");
+    match args.dir == Path::new(INSTALLED_DIR) {
+        true => say!("next: systemctl start e2l-peer e2l-collector e2l-portal; e2l doctor"),
+        false => say!(
+            "next: run each program in its directory of {}:\n  peer: e2l-peer\n  collector: e2l-collector\n  portal: e2l portal --profile profile.toml",
+            shell_quote(&args.dir)
+        ),
     }
-    File::open(to)?.sync_all()?;
-    fs::remove_dir(from)
+    Ok(())
 }

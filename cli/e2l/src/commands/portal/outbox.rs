@@ -53,7 +53,7 @@ pub fn run(session: &Session, retry: bool, dismiss: Option<&str>) -> CliResult<(
         );
         let state = match &one.error {
             Some(error) => format!("failures: {}, the last: {error}", one.failures),
-            None => "waits for its turn, or for a backup".to_owned(),
+            None => "waits for its turn, or for a backup: `e2l doctor` checks those".to_owned(),
         };
         let details = format!(
             "  {}, since {:.16} UTC\n  {}",

@@ -1,4 +1,4 @@
-//! `e2l reading import`.
+//! `e2l customer reading import`.
 
 use super::{record, show};
 use crate::error::{CliError, CliResult};

@@ -48,8 +48,7 @@ fn rounds(mut readings: Placed<'_>) -> Vec<Vec<Placed<'_>>> {
 }
 
 async fn call(session: &Session, readings: &[(usize, &Reading)]) -> CliResult<Vec<(usize, Outcome)>> {
-    const AGAIN: &str =
-        "Some readings may be recorded, as `e2l reading list` shows. With the same time, one counts once";
+    const AGAIN: &str = "Some readings may be recorded, as `e2l customer reading list` shows. With the same time, one counts once";
     let (places, readings): (Vec<usize>, Vec<&Reading>) = readings.iter().copied().unzip();
     let call = Call {
         chaincode: EVENTS_CONTRACT.to_owned(),

@@ -126,7 +126,7 @@ fn handed_in<'a>(actor: &'a str, done: &'a [(Reading, Outcome)]) -> Vec<Row<'a>>
     rows.collect()
 }
 
-/// Prints the reading of `e2l reading add`.
+/// Prints the reading of `e2l customer reading add`.
 pub fn added(session: &Session, done: &[(Reading, Outcome)]) -> CliResult<()> {
     let rows = handed_in(session.actor(), done);
     let listing = Listing {
@@ -152,7 +152,7 @@ pub fn imported(session: &Session, done: &[(Reading, Outcome)]) -> CliResult<()>
     })
 }
 
-/// Runs `e2l reading list`.
+/// Runs `e2l customer reading list`.
 pub async fn list(session: &Session, args: &ListArgs) -> CliResult<()> {
     let owner = args.owner.owner().map(|text| {
         Owner::parse(&text)

@@ -112,6 +112,7 @@ async fn close(
     }
     let Some(output) = output else {
         let mut report = review::report(&bills);
+        report.attention.extend(review::large_changes(&bills));
         report
             .attention
             .extend(review::unassigned(session, &records, &bills).await?);

@@ -6,7 +6,7 @@ use crate::session::Session;
 use e2l_identity::{EndsIn, unix_now};
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::Heartbeat;
-use e2l_transport::wire::CollectorStatus;
+use e2l_transport::wire::{CollectorStatus, CollectorsReply};
 use serde_json::{Value, json};
 
 const FIELDS: [&str; 23] = [
@@ -35,14 +35,42 @@ const FIELDS: [&str; 23] = [
     "certificate_expires",
 ];
 
+/// The collectors, as a peer reports them.
+pub(super) struct Collectors {
+    pub table: Table,
+    pub objects: Vec<Value>,
+    pub notes: Vec<String>,
+}
+
+impl Collectors {
+    pub async fn read(session: &Session) -> CliResult<Self> {
+        describe(&session.client().collectors().await?)
+    }
+}
+
 /// Runs `e2l status collectors`.
 ///
 /// # Errors
 /// No peer answers, or a heartbeat cannot be decoded.
 pub async fn run(session: &Session) -> CliResult<()> {
-    let reply = session.client().collectors().await?;
+    let Collectors {
+        table,
+        objects,
+        notes,
+    } = Collectors::read(session).await?;
+    let listing = Listing {
+        columns: &FIELDS,
+        items: &objects,
+        table,
+    };
+    listing.print(session.format())?;
+    notes.iter().for_each(|note| session.note(note));
+    Ok(())
+}
+
+fn describe(reply: &CollectorsReply) -> CliResult<Collectors> {
     let mut table = Table::new([
-        Column::new("COLLECTOR"),
+        Column::new("COLLECTOR").names().shrink(40),
         Column::new("STATE"),
         Column::new("HEARD LAST (UTC)"),
         Column::new("BATCH").right().optional(4),
@@ -74,16 +102,6 @@ pub async fn run(session: &Session) -> CliResult<()> {
         table.push(row(status, &heartbeat));
         items.push(item(status, &heartbeat));
     }
-    let listing = Listing {
-        columns: &FIELDS,
-        items: &items,
-        table,
-    };
-    listing.print(session.format())?;
-    expiring
-        .iter()
-        .chain(&limited)
-        .for_each(|note| session.note(note));
     let count = match reply.collectors.len() {
         0 => "no collector has sent a batch yet".to_owned(),
         1 => "1 collector".to_owned(),
@@ -93,12 +111,15 @@ pub async fn run(session: &Session) -> CliResult<()> {
         0 => String::new(),
         silent => format!(", {silent} of them SILENT"),
     };
-    session.note(&format!(
+    let summary = format!(
         "{count}{silent}, at height {}: not verified; `e2l history COLLECTOR` proves a collector's reports",
         reply.height
-    ));
-    alarms.iter().for_each(|alarm| session.note(alarm));
-    Ok(())
+    );
+    Ok(Collectors {
+        table,
+        objects: items,
+        notes: [expiring, limited, vec![summary], alarms].concat(),
+    })
 }
 
 /// The collectors as JSON objects, with the fields of `e2l status collectors -o json`.
@@ -106,9 +127,7 @@ pub async fn run(session: &Session) -> CliResult<()> {
 /// # Errors
 /// As for [`run`].
 pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
-    let reply = session.client().collectors().await?;
-    let object = |status: &CollectorStatus| Ok(item(status, &heartbeat_of(status)?));
-    reply.collectors.iter().map(object).collect()
+    Ok(Collectors::read(session).await?.objects)
 }
 
 /// Decodes a collector's newest heartbeat. Returns an empty heartbeat if it has sent none.

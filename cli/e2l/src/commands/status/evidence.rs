@@ -26,7 +26,7 @@ pub async fn run(session: &Session, args: &EvidenceArgs) -> CliResult<()> {
     let verifier = session.verifier()?;
     let found = verifier.evidence().await?;
     let mut table = Table::new([
-        Column::new("GUILTY"),
+        Column::new("GUILTY").names(),
         Column::new("WHAT").shrink(20),
         Column::new("MESSAGES"),
     ]);

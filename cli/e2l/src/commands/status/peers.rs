@@ -146,8 +146,8 @@ fn scrubbed(view: &StatusView) -> String {
 
 fn others(view: &StatusView, now_nano: i64) -> Table {
     let mut table = Table::new([
-        Column::new("OTHER PEER"),
-        Column::new("ADDRESS"),
+        Column::new("OTHER PEER").names(),
+        Column::new("ADDRESS").names(),
         Column::new("REACHABLE"),
         Column::new("ENDORSED").right(),
         Column::new("LAST HEARD").right(),
@@ -213,7 +213,7 @@ pub(super) async fn every(session: &Session) -> CliResult<()> {
     judge(&answers, session)
 }
 
-pub(super) fn print(session: &Session, answers: &[Answer]) -> CliResult<()> {
+fn print(session: &Session, answers: &[Answer]) -> CliResult<()> {
     let listing = Listing {
         columns: &FIELDS,
         table: overview(answers),
@@ -240,9 +240,9 @@ async fn ask(client: &LedgerClient, peer: &PeerAddress) -> Answer {
     }
 }
 
-fn overview(answers: &[Answer]) -> Table {
+pub(super) fn overview(answers: &[Answer]) -> Table {
     let mut table = Table::new([
-        Column::new("PEER"),
+        Column::new("PEER").names(),
         Column::new("ADDRESS").optional(1),
         Column::new("RAFT"),
         Column::new("LEDGER"),
@@ -250,7 +250,7 @@ fn overview(answers: &[Answer]) -> Table {
         Column::new("FINAL").right(),
         Column::new("SEALED").right(),
         Column::new("APPLIED").right().optional(2),
-        Column::new("TRANSACTIONS").right(),
+        Column::new("TRANSACTIONS").right().optional(5),
         Column::new("STATE ROOT").shrink(10).optional(3),
         Column::new("ALARMS").right(),
     ]);
@@ -294,10 +294,26 @@ fn overview(answers: &[Answer]) -> Table {
     table
 }
 
-/// Prints the peers' alarms. Fails if a peer does not answer, or if two peers have different headers at the
-/// same final height.
+/// Describes two peers that have different headers at the same final height, if there are any.
+pub(super) fn contradiction(answers: &[Answer]) -> Option<String> {
+    let mut by_height: BTreeMap<u64, &StatusView> = BTreeMap::new();
+    answers.iter().find_map(|answer| match answer {
+        // A peer reports the header at its applied height. Compare that header only if the height is final.
+        Answer::Status(view) if view.applied_height == view.final_height => {
+            let first = *by_height.entry(view.final_height).or_insert(view);
+            (first.header != view.header).then(|| {
+                format!(
+                    "{} and {} have different headers at height {}: {} and {}",
+                    first.actor, view.actor, view.final_height, first.header, view.header
+                )
+            })
+        }
+        _ => None,
+    })
+}
+
+/// Prints the peers' alarms. Fails if a peer does not answer, or if two contradict each other.
 pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
-    let mut by_height: BTreeMap<u64, (&str, &str)> = BTreeMap::new();
     let mut silent = Vec::new();
     for answer in answers {
         match answer {
@@ -313,25 +329,14 @@ pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
                         certificate(view)
                     ));
                 }
-                // A peer reports the header at its applied height. Compare that header only if the height is
-                // final.
-                if view.applied_height != view.final_height {
-                    continue;
-                }
-                let (actor, header) = *by_height
-                    .entry(view.final_height)
-                    .or_insert((view.actor.as_str(), view.header.as_str()));
-                if header != view.header {
-                    return Err(CliError::refused(
-                        format!(
-                            "{actor} and {} have different headers at height {}: {header} and {}",
-                            view.actor, view.final_height, view.header
-                        ),
-                        "stop both peers and keep their directories: one of the two ledgers was altered, or a resume has abandoned it",
-                    ));
-                }
             }
         }
+    }
+    if let Some(what) = contradiction(answers) {
+        return Err(CliError::refused(
+            what,
+            "stop both peers and keep their directories: one of the two ledgers was altered, or a resume has abandoned it",
+        ));
     }
     if silent.is_empty() {
         return Ok(());

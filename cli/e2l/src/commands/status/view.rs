@@ -46,7 +46,7 @@ pub(super) struct StatusView {
 /// A condition that needs an operator, as [`wire::Alarm`] describes it.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct AlarmView {
-    code: String,
+    pub(super) code: String,
     pub(super) severity: String,
     message: String,
     help: String,

@@ -34,7 +34,7 @@ pub fn series(session: &Session, readings: &Readings, period: Interval) -> CliRe
         table
     })?;
     if readings.within(period).next().is_none() {
-        session.note("no reading concerns this period: `e2l reading add` records one");
+        session.note("no reading concerns this period: `e2l customer reading add` records one");
     }
     Ok(())
 }

@@ -26,7 +26,7 @@ struct NewReadings {
     readings: Vec<NewReading>,
 }
 
-/// Hands in readings, as `e2l reading import` does. If the error has `rows`, none was recorded.
+/// Hands in readings, as `e2l customer reading import` does. If the error has `rows`, none was recorded.
 #[utoipa::path(post, path = "/readings", tag = "readings", request_body = NewReadings, responses((status = 200, body = Recorded)))]
 async fn add_readings(
     State(portal): State<Portal>,

@@ -53,6 +53,26 @@ fn outdated(all: &[Backup]) -> Vec<Backup> {
         .collect()
 }
 
+/// Lists a directory's backups, the oldest first.
+pub fn list(directory: &Path) -> io::Result<Vec<Backup>> {
+    let mut all = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        all.extend(entry?.file_name().to_str().and_then(Backup::named));
+    }
+    all.sort();
+    Ok(all)
+}
+
+/// Returns the path and the height of the newest backup that a portal has written into a directory.
+///
+/// # Errors
+/// The directory cannot be read.
+pub fn newest_backup(directory: &Path) -> io::Result<Option<(PathBuf, u64)>> {
+    Ok(list(directory)?
+        .pop()
+        .map(|backup| (directory.join(backup.name()), backup.height)))
+}
+
 pub struct Backups {
     directory: PathBuf,
     newest: Mutex<Option<Backup>>,
@@ -68,7 +88,7 @@ impl Backups {
             .recursive(true)
             .mode(0o700)
             .create(directory)
-            .and_then(|()| backups.list());
+            .and_then(|()| list(directory));
         *backups.newest.lock() = found
             .map_err(|error| format!("`backups`: cannot use {}: {error}", directory.display()))?
             .pop();
@@ -77,15 +97,6 @@ impl Backups {
 
     pub fn newest(&self) -> Option<Backup> {
         *self.newest.lock()
-    }
-
-    fn list(&self) -> io::Result<Vec<Backup>> {
-        let mut all = Vec::new();
-        for entry in fs::read_dir(&self.directory)? {
-            all.extend(entry?.file_name().to_str().and_then(Backup::named));
-        }
-        all.sort();
-        Ok(all)
     }
 
     /// Takes a backup if the newest lacks a bill, or is a day old. The caller holds `closing`.
@@ -133,7 +144,9 @@ impl Backups {
             File::open(&self.directory)?.sync_all()?;
             *self.newest.lock() = Some(backup);
             fs::remove_dir(&unfinished)?;
-            let outdated = outdated(&self.list()?).into_iter().filter(|old| *old != backup);
+            let outdated = outdated(&list(&self.directory)?)
+                .into_iter()
+                .filter(|old| *old != backup);
             outdated
                 .map(|old| self.directory.join(old.name()))
                 .try_for_each(fs::remove_dir_all)

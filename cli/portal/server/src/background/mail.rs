@@ -227,12 +227,12 @@ fn content(
     })
 }
 
-fn head(from: &Mailbox, delivery: &Delivery) -> MessageBuilder {
+fn head(from: &Mailbox, id: &str) -> MessageBuilder {
     let automatic = HeaderValue::new(
         HeaderName::new_from_ascii_str("Auto-Submitted"),
         "auto-generated".to_owned(),
     );
-    let id = format!("<{}@{}>", delivery.id, from.email.domain());
+    let id = format!("<{id}@{}>", from.email.domain());
     Message::builder()
         .from(from.clone())
         .message_id(Some(id))
@@ -256,7 +256,7 @@ fn to_provider(
         ("name", &name),
     ];
     let text = |key| portal.settings.language.text(key, &values);
-    let builder = head(from, delivery)
+    let builder = head(from, &delivery.id)
         .to(from.clone())
         .subject(text("mail.dispute.subject"));
     builder
@@ -315,7 +315,8 @@ fn message(
     let text = |part| language.text(&format!("{key}.{part}"), &values);
     let body = SinglePart::plain(text("body") + &language.text("mail.closing", &values));
     let name = Some(details.name).filter(|name| !name.is_empty());
-    let builder = head(from, delivery)
+    // A repeated mail has the only link that works, so the receiver must not drop it as a duplicate.
+    let builder = head(from, &format!("{}.{}", delivery.id, link.id))
         .to(Mailbox::new(name, address))
         .subject(text("subject"));
     let built = match attachments.is_empty() {

@@ -16,7 +16,8 @@ mod stamps;
 mod status;
 mod webhook;
 
-pub use status::Status;
+pub use backups::newest_backup;
+pub use status::{Status, check_from_outside};
 
 use crate::problem::Result;
 use crate::settings::Settings;

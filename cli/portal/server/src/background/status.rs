@@ -1,13 +1,45 @@
 //! The status, health check and metrics of the background work.
 
-use super::Background;
+use super::mail::Mailer;
+use super::webhook::Webhook;
+use super::{Background, backups};
 use crate::problem::Problem;
+use crate::settings::Settings;
 use crate::state::Shared;
 use e2l_daemon::{Metrics, Monitored};
 use e2l_reader::rfc3339;
 use e2l_usage::DAY;
 use serde::Serialize;
+use std::net::TcpStream;
+use std::time::Duration;
 use utoipa::ToSchema;
+
+/// Daily work is overdue after this time, in nanoseconds.
+const OVERDUE: i64 = DAY + DAY / 24;
+
+/// Checks a portal from another process on its machine: its settings, its port and its newest backup.
+///
+/// # Errors
+/// One of these is not in order. The message says what to do.
+pub fn check_from_outside(settings: &Settings, now: i64) -> Result<(), String> {
+    if TcpStream::connect_timeout(&settings.listen, Duration::from_secs(3)).is_err() {
+        // Only now, because a running portal may have further settings in its environment.
+        Mailer::of(settings)?;
+        Webhook::of(&settings.webhook)?;
+        return Err(format!(
+            "it does not answer at {}; start it, and see its log",
+            settings.listen
+        ));
+    }
+    let place = settings.backups.display();
+    let all = backups::list(&settings.backups).map_err(|error| format!("cannot read {place}: {error}"))?;
+    match all.last() {
+        Some(newest) if now - newest.time <= OVERDUE => Ok(()),
+        _ => Err(format!(
+            "{place} has no backup of the last day, and no bill is sent without one; check that the portal's user owns it, and see the log"
+        )),
+    }
+}
 
 /// How the portal's own work goes.
 #[derive(Debug, Clone, Default, Serialize, ToSchema)]
@@ -59,7 +91,7 @@ impl Background {
 impl Shared {
     /// Returns whether more than a day has passed without a stamp, or none has ever worked.
     fn is_stamp_overdue(&self, status: &Status) -> bool {
-        let is_old = |last: i64| self.backend.now() - last > DAY + DAY / 24;
+        let is_old = |last: i64| self.backend.now() - last > OVERDUE;
         status.stamped.map_or(status.stamp_error.is_some(), is_old)
     }
 }
@@ -132,5 +164,36 @@ impl Monitored for Shared {
                 .map(|(count, what)| format!("{count} {what}"))
                 .chain(stamp),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outside_check_finds_bad_settings_a_stopped_portal_and_an_old_backup() {
+        let (directory, listener) = (
+            tempfile::tempdir().unwrap(),
+            std::net::TcpListener::bind("127.0.0.1:0").unwrap(),
+        );
+        let mut settings = Settings {
+            listen: listener.local_addr().unwrap(),
+            backups: directory.path().to_owned(),
+            ..Settings::default()
+        };
+        let fault = |settings: &Settings, days: i64| {
+            check_from_outside(settings, (20_000 + days) * DAY)
+                .err()
+                .unwrap_or_default()
+        };
+        assert!(fault(&settings, 0).contains("no backup"));
+        std::fs::create_dir(directory.path().join("2024-10-04T00.00.00Z-1")).unwrap();
+        assert_eq!(fault(&settings, 1), "");
+        assert!(fault(&settings, 2).contains("no backup"));
+        drop(listener);
+        assert!(fault(&settings, 1).contains("does not answer"));
+        settings.mail.server = "smtp.example.org".to_owned();
+        assert!(fault(&settings, 1).contains("`mail.from`"));
     }
 }

@@ -3,11 +3,10 @@
 
 use super::Finding;
 use crate::error::{CliError, CliResult};
-use crate::session::Session;
 use e2l_daemon::pipe::{Frame, FrameError, read_frame, write_frame};
 use e2l_devnet::sibling;
-use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_ledger::{Canonical, GenesisFile};
 use std::ffi::OsStr;
 use std::io::{BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
@@ -48,19 +47,17 @@ fn temporary(error: std::io::Error) -> CliError {
 }
 
 impl Offline {
-    /// Writes the session's genesis to a temporary directory, and locates `e2l-peer`.
+    /// Writes the genesis to a temporary directory, and locates `e2l-peer`.
     ///
     /// # Errors
     /// `e2l-peer` is not beside `e2l`, or the genesis cannot be written to a temporary directory.
-    pub fn new(session: &Session, chaincode_dir: Option<&Path>) -> CliResult<Self> {
+    pub fn new(genesis: &GenesisFile, chaincode_dir: Option<PathBuf>) -> CliResult<Self> {
         let directory = tempfile::tempdir().map_err(temporary)?;
-        let genesis = serde_json::to_vec(session.genesis_file()).unwrap_or_default();
+        let genesis = serde_json::to_vec(genesis).unwrap_or_default();
         std::fs::write(directory.path().join("genesis.json"), genesis).map_err(temporary)?;
         Ok(Self {
             program: sibling("e2l-peer")?,
-            chaincode_dir: chaincode_dir
-                .map(Path::to_owned)
-                .or_else(|| session.chaincode_dir()),
+            chaincode_dir,
             directory,
         })
     }

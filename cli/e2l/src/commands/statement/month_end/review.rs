@@ -55,6 +55,26 @@ fn concerns(bills: &[Bill]) -> Vec<Attention> {
     each.collect()
 }
 
+/// Returns the bills whose total is over half more or less than the last one's, the largest change first.
+pub fn large_changes(bills: &[Bill]) -> Vec<Attention> {
+    let mut changes = Vec::from_iter(bills.iter().filter_map(|bill| {
+        let (now, before) = (&bill.issued.as_ref()?.total, &bill.previous.as_ref()?.total);
+        let (new, old) = (parse_exact(now)?, parse_exact(before)?);
+        let distance = (&new - &old).max(&old - &new);
+        (&distance + &distance > old).then_some((distance, bill, now, before))
+    }));
+    changes.sort_by(|one, other| other.0.cmp(&one.0));
+    let each = changes.into_iter().map(|(_, bill, now, before)| Attention {
+        kind: "large changes",
+        subject: bill.tariff.name.clone(),
+        text: format!("its total is {now} {}, and the last was {before}", bill.currency),
+        worth: None,
+        currency: bill.currency.clone(),
+        next: None,
+    });
+    each.collect()
+}
+
 /// Returns the terms that most customers have in a month, without a discount where that is possible.
 fn commonest(records: &[Record], until: i64) -> Option<Terms> {
     let mut counts = BTreeMap::<String, (usize, &Record)>::new();
