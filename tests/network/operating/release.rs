@@ -1,7 +1,9 @@
-//! Files that release 0.1.0 has written must stay readable. `tests/releases` describes them.
+//! Files that releases have written must stay readable. `tests/releases` describes them.
 
+use e2l_ledger::GenesisFile;
 use e2l_tests::{
-    HostClock, Network, TIMEOUT, binary, copy_dir, now_nano, repository, said, succeed, wait_until,
+    Background, HostClock, Network, TIMEOUT, binary, copy_dir, now_nano, repository, run_python, said,
+    succeed, wait_until,
 };
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
@@ -9,7 +11,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-const RELEASE: &str = "0.1.0";
+const FIRST: &str = "0.1.0";
+const SECOND: &str = "0.2.0";
 /// The genesis fixes the peer's address. No other test uses this one.
 const ADDRESS: &str = "127.0.1.10:7051";
 /// The collector's source has this many events, and the ledger has the first half.
@@ -26,6 +29,25 @@ fn files(directory: &Path) -> Vec<PathBuf> {
         .map(|entry| entry.unwrap().path());
     let below = |path: PathBuf| if path.is_dir() { files(&path) } else { vec![path] };
     paths.flat_map(below).collect()
+}
+
+/// Copies kept files, with the mode that keys need.
+fn copy_private(from: &Path, to: &Path) {
+    copy_dir(from, to);
+    for file in files(to) {
+        std::fs::set_permissions(file, PermissionsExt::from_mode(0o600)).unwrap();
+    }
+}
+
+/// An hour after a directory's files were written, in Unix seconds.
+fn soon_after(directory: &Path) -> i64 {
+    let written = std::fs::read_to_string(directory.join("written")).unwrap();
+    written.trim().parse::<i64>().unwrap() + 3600
+}
+
+/// A peer with the execution engine of release 0.1.0.
+fn first_peer() -> PathBuf {
+    std::env::var_os("E2L_RELEASED_PEER").map_or_else(|| binary("e2l-previous-peer"), PathBuf::from)
 }
 
 /// Stops the process when a test fails.
@@ -46,26 +68,20 @@ struct Released {
 }
 
 impl Released {
-    fn start(directory: &Path, actors: &'static [&'static str]) -> Self {
+    fn start(directory: &Path, actors: &'static [&'static str], old: PathBuf) -> Self {
         let mut network = Network::in_new_directory();
-        copy_dir(&directory.join("network"), &network.root());
-        for file in files(&network.root()) {
-            std::fs::set_permissions(file, PermissionsExt::from_mode(0o600)).unwrap();
-        }
-        let old =
-            std::env::var_os("E2L_RELEASED_PEER").map_or_else(|| binary("e2l-previous-peer"), PathBuf::from);
+        copy_private(&directory.join("network"), &network.root());
         let releases = [&old, &binary("e2l-peer")];
         for actor in actors {
             network.configure_peer(actor, |settings| format!("releases = {releases:?}\n{settings}"));
         }
         network.peer_program = Some(old);
-        let written = std::fs::read_to_string(directory.join("written")).unwrap();
         let mut released = Self {
             network,
             clock: HostClock::new(),
             actors,
         };
-        released.start_at(written.trim().parse::<i64>().unwrap() + 3600);
+        released.start_at(soon_after(directory));
         released
     }
 
@@ -125,7 +141,18 @@ impl Released {
 
 #[test]
 fn the_ledger_goes_on_with_the_events_of_the_spool() {
-    let released = Released::start(&kept(RELEASE), &["provider"]);
+    let first = Released::start(&kept(FIRST), &["provider"], first_peer());
+    deliver_the_spool(&first, || first.upgrade());
+    first.wait_for_takeover();
+    // Both have the same address.
+    drop(first);
+    deliver_the_spool(
+        &Released::start(&kept(SECOND), &["provider"], binary("e2l-peer")),
+        || (),
+    );
+}
+
+fn deliver_the_spool(released: &Released, upgrade: impl FnOnce()) {
     let (network, e2l) = (&released.network, |arguments: &[&str]| {
         released.e2l("provider", arguments)
     });
@@ -141,7 +168,7 @@ fn the_ledger_goes_on_with_the_events_of_the_spool() {
     let containers = || sequences().iter().filter(|(_, kind)| kind == "container").count() as u64;
 
     assert_eq!(containers(), EVENTS / 2);
-    released.upgrade();
+    upgrade();
 
     // This source has no events of its own, so the other half must come from the spool.
     network.configure_synthetic(1, 0.0, 0);
@@ -149,7 +176,6 @@ fn the_ledger_goes_on_with_the_events_of_the_spool() {
     wait_until("the spool is delivered", TIMEOUT, || {
         (containers() == EVENTS).then_some(())
     });
-    released.wait_for_takeover();
     assert!(
         sequences()
             .iter()
@@ -162,7 +188,7 @@ fn the_ledger_goes_on_with_the_events_of_the_spool() {
 
 #[test]
 fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
-    let mut released = Released::start(&kept(RELEASE).join("month"), &["provider", "user"]);
+    let mut released = Released::start(&kept(FIRST).join("month"), &["provider", "user"], first_peer());
     let list = released.e2l("user", &["statement", "list"]);
     assert!(list.contains("disputed: line 3"), "{list}");
     released.upgrade();
@@ -252,18 +278,27 @@ fn network_upgrades_in_the_middle_of_a_month_and_issues_its_next_bill() {
 fn released_bill_proofs_and_exports_are_valid() {
     let is_verified = |file: &PathBuf| file.ends_with("bill.html") || file.ends_with("_manifest.json");
     let is_proof = |file: &PathBuf| !file.ends_with("genesis.json");
-    let found = |directory: &str, is_wanted: &dyn Fn(&PathBuf) -> bool| {
-        let directory = kept(RELEASE).join(directory);
+    let found = |directory: PathBuf, is_wanted: &dyn Fn(&PathBuf) -> bool| {
         let wanted = files(&directory).into_iter().filter(is_wanted);
-        Vec::from_iter(wanted.map(|file| (file, directory.join("genesis.json"))))
+        let genesis = directory
+            .ancestors()
+            .map(|above| above.join("genesis.json"))
+            .find(|file| file.exists())
+            .unwrap();
+        Vec::from_iter(wanted.map(|file| (file, genesis.clone())))
     };
     let all = [
-        found("bill", &is_verified),
-        found("proofs", &is_proof),
-        found("export", &is_verified),
+        found(kept(FIRST).join("bill"), &is_verified),
+        found(kept(FIRST).join("proofs"), &is_proof),
+        found(kept(FIRST).join("export"), &is_verified),
+        found(kept(SECOND).join("bill"), &is_verified),
+        found(kept(SECOND).join("provider/proofs"), &is_proof),
+        found(kept(SECOND).join("provider/export"), &is_verified),
     ];
     assert!(
-        all[0].len() == 1 && all[1].len() >= 5 && all[2].len() >= 3,
+        all.iter()
+            .zip([1, 5, 3, 1, 2, 4])
+            .all(|(found, least)| found.len() >= least),
         "{all:?}"
     );
     for (file, genesis) in all.concat() {
@@ -274,6 +309,115 @@ fn released_bill_proofs_and_exports_are_valid() {
             .arg("--genesis")
             .arg(genesis);
         assert!(succeed(&mut verify).starts_with("valid"), "{file:?}");
+    }
+}
+
+#[test]
+fn released_stamped_bills_are_valid_by_their_fingerprint() {
+    let (kept, home) = (kept(SECOND).join("provider"), tempfile::tempdir().unwrap());
+    let genesis: GenesisFile =
+        serde_json::from_slice(&std::fs::read(kept.join("genesis.json")).unwrap()).unwrap();
+    let fingerprint = genesis.genesis.digest().to_string();
+    for (name, total) in [
+        ("c1-2.pdf", "11.90"),
+        ("c1-2.html", "11.90"),
+        ("c1-2.json", "11.90"),
+        ("c1-1-C1.pdf", "1.19"),
+    ] {
+        let mut verify = Command::new(binary("e2l"));
+        verify.env_clear().env("HOME", home.path()).current_dir(&kept);
+        let said = succeed(verify.args([
+            "verify",
+            &format!("bills/{name}"),
+            "--fingerprint",
+            &fingerprint,
+            "--trust",
+            "root.pem",
+        ]));
+        assert!(
+            said.starts_with("valid") && said.contains(total),
+            "{name}: {said}"
+        );
+    }
+}
+
+#[test]
+fn released_backup_restores_customers_bills_links_and_keys() {
+    let (kept, home, clock) = (
+        kept(SECOND).join("provider"),
+        tempfile::tempdir().unwrap(),
+        HostClock::new(),
+    );
+    copy_private(&kept.join("e2l"), home.path());
+    clock.set(soon_after(&kept) - now_nano() / 1_000_000_000);
+    let command = |program: &str, directory: &str, arguments: &[&str]| {
+        let mut command = Command::new(binary(program));
+        command
+            .current_dir(home.path().join(directory))
+            .envs(clock.environment())
+            .args(arguments);
+        command.envs([
+            ("E2L_PROFILE", "profile.toml"),
+            ("E2L_STAMP_AUTHORITIES", "none"),
+            ("E2L_TIMEOUT", "60s"),
+        ]);
+        command
+    };
+    succeed(command("e2l", "", &["portal", "restore", "--dir", "."]).arg(kept.join("backup")));
+    let mut peer = Background::start(&mut command("e2l-peer", "peer", &[]));
+    peer.wait_for("ready");
+    let mut portal = Background::start(&mut command("e2l", "portal", &["portal"]));
+    portal.wait_for("ready");
+    for (secret, path, text) in [
+        ("link", "account", "Example Shop GmbH"),
+        ("api-key", "api/v1/disputes", "It ran for too long"),
+    ] {
+        let header = format!(
+            "Authorization: Bearer {}",
+            std::fs::read_to_string(kept.join(secret)).unwrap()
+        );
+        wait_until(&format!("{path} has `{text}`"), TIMEOUT, || {
+            let url = format!("http://127.0.1.13:7800/{path}");
+            succeed(Command::new("curl").args(["-s", "-H", &header, &url]))
+                .contains(text)
+                .then_some(())
+        });
+    }
+    // The bill is written again with its buyer and its time stamps. Only its dispute leaves it undecided.
+    succeed(&mut command(
+        "e2l",
+        "portal",
+        &["statement", "show", "provider/c1/2", "--out", "again.pdf"],
+    ));
+    let verified = command("e2l", "portal", &["verify", "again.pdf", "-o", "json", "--trust"])
+        .arg(kept.join("root.pem"))
+        .output()
+        .unwrap();
+    let verdict: Value = serde_json::from_slice(&verified.stdout).unwrap();
+    assert_eq!(
+        Vec::from_iter(
+            verdict["reasons"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|reason| &reason["code"])
+        ),
+        ["disputed"],
+        "{verdict}"
+    );
+}
+
+/// Writes the provider of the present version, if `E2L_BLESS` is set and none is kept.
+#[test]
+#[ignore = "writes the files of a new release"]
+fn write_the_provider_of_this_release() {
+    let (kept, work) = (
+        kept(env!("CARGO_PKG_VERSION")).join("provider"),
+        tempfile::tempdir().unwrap(),
+    );
+    if std::env::var_os("E2L_BLESS").is_some() && !kept.exists() {
+        let (code, said) = run_python("provider.py", &[&binary("e2l"), work.path(), &kept]);
+        assert_eq!(code, Some(0), "{said}");
     }
 }
 
