@@ -15,7 +15,7 @@ help: ## this list
 setup: ## install what building needs (Debian packages, Rust toolchain, WebAssembly target)
 	@scripts/setup.sh
 
-build: ## build the programs into bin/ (the first time up to 41 minutes on two cores)
+build: ## build the programs into bin/ (the first time is slow: see the README)
 	@scripts/build.sh
 
 dist: ## pack bin/, as `make test` or `make build` has left it, into dist/: archive, Debian packages, SBOM

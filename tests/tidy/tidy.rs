@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 const MAX_FILE_BYTES: usize = 1 << 20;
 /// Most words of all documents together, as `wc -w` counts them.
-const MAX_WORDS: usize = 73_900;
+const MAX_WORDS: usize = 69_000;
 /// Most words of single documents.
 const MAX_WORDS_OF: [(&str, usize); 3] = [
     ("README.md", 800),
