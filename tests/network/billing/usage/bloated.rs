@@ -39,7 +39,7 @@ fn export(scenario: &Scenario, what: &str, arguments: &[&str]) -> (String, Vec<V
 fn days_long_before_the_genesis_are_exported_on_request() {
     let mut scenario = Scenario::start();
     let on_day = |days_ago: i64| scenario.at("web", "start", days_ago * DAY, (0, None));
-    let events: Vec<Event> = (100..220).chain([0]).map(on_day).collect();
+    let events: Vec<Event> = (2000..2120).chain([0]).map(on_day).collect();
     scenario.record(&events);
     let (said, files) = export(&scenario, "events", &[]);
     assert!(said.contains("20 days before"), "{said}");
