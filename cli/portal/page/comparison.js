@@ -1,4 +1,4 @@
-// Why a bill differs from the one before it: the charges and the services that have changed, the largest change first.
+// Compares a bill with the previous one, by charge and by service, the largest change first.
 import { folded, h, note, quote } from "../../console/page/draw.js";
 import { numberOf } from "./overview.js";
 import { item, unit } from "./prices.js";

@@ -12,7 +12,7 @@ const DELAY: Duration = Duration::from_millis(200);
 const REDRAWS: u8 = 5;
 const TEMPLATE: &str = "{prefix:<12} [{bar:30}] {msg} {pos} of {len}";
 
-/// Whether a progress bar is active on standard error.
+/// A lock that gives standard error to one progress bar at a time.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
 /// A progress bar on standard error, if that is a terminal. It is erased when it is complete or dropped. A bar that is

@@ -131,8 +131,8 @@ pub fn run(session: &Session, args: &ResumeArgs, peer: &Path) -> CliResult<()> {
     }
 }
 
-/// Runs all steps for a network's only voter, and returns the base. `before_installing` gets it once the resume is known to be
-/// valid, and to keep the peer's ledger.
+/// Runs all steps for a network's only voter, and returns the base. The callback `before_installing` gets the base
+/// after the resume is verified, and before any irreversible step.
 ///
 /// # Errors
 /// The peer runs, it has no readable final block, or the network has other voters.

@@ -1,4 +1,4 @@
-//! What `e2l doctor` and `e2l status` say about the portal of a provider alone, on its machine.
+//! Health checks of the locally installed portal, for `e2l doctor` and `e2l status`.
 
 use super::installation::Installation;
 use crate::session::Session;
@@ -16,7 +16,7 @@ fn installed(session: &Session) -> Option<Installation> {
         .then_some(home)
 }
 
-/// Returns what keeps the portal from its work, with the remedy, and otherwise its settings.
+/// Checks the portal's peer, settings, port and backups, and returns its settings. An error includes the remedy.
 fn examine(home: &Installation) -> Result<Settings, String> {
     if home.peer.join("peer.toml").exists() && !home.peer.join("signing.key").exists() {
         return Err("its peer has no signing key; after a lost disk, run `e2l portal restore`".to_owned());

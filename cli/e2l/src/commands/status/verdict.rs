@@ -1,4 +1,4 @@
-//! The first line of `e2l status`: whether anything needs a person.
+//! The verdict that `e2l status` prints first: a severity and its findings.
 
 use super::peers::{Answer, contradiction};
 use crate::output::{Style, sanitise};
@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// How urgently a person must act.
+/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
@@ -18,7 +18,7 @@ pub enum Level {
 #[derive(Debug, Serialize)]
 pub struct Verdict {
     pub level: Level,
-    /// The findings, the worst first; or what was found to be in order.
+    /// The findings, the worst first. Without any, the numbers of peers and collectors.
     pub text: String,
 }
 
