@@ -486,8 +486,9 @@ def messages():
         mailbox.to("alpaca", "80% of your budget")
         mailbox.to("coyote", "100% of your budget")
 
-        (stuck,) = until("only dingo's mail waits", lambda: len(waiting := portal.api("GET", "/deliveries")["items"]) == 1 and waiting[0]["error"] and waiting)
-        assert "mailbox is full" in stuck["error"] and not portal.api("GET", "/customers/dingo/links")["items"]
+        until("only dingo's mail waits", lambda: ["mailbox is full" in (one["error"] or "") for one in portal.api("GET", "/deliveries")["items"]] == [True])
+        # Each attempt has a link while it lasts.
+        until("no link of the failed mail is left", lambda: not portal.api("GET", "/customers/dingo/links")["items"])
         assert "has not sent a bill" in portal.api("POST", "/customers/dingo/erase", status=409)["error"]
         mailbox.full = None
         e2l("portal", "outbox", "--retry")
