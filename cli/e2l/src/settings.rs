@@ -140,6 +140,16 @@ impl Global {
             || installed_profile().exists()
     }
 
+    /// Resolves the settings if a network is selected, for commands that also work without one.
+    ///
+    /// # Errors
+    /// As for [`resolve`](Self::resolve).
+    pub fn resolve_if_named(&self, around: &Environment<'_>) -> CliResult<Option<Settings>> {
+        self.names_a_network(around)
+            .then(|| self.resolve(around))
+            .transpose()
+    }
+
     /// Returns the checkpoint file that the flag, the environment or the profile names.
     pub fn checkpoint(&self, around: &Environment<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
         let named = self.checkpoint.clone();

@@ -52,10 +52,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -
             "name an export's manifest, such as DIR/usage/_manifest.json",
         ));
     }
-    let settings = global
-        .names_a_network(around)
-        .then(|| global.resolve(around))
-        .transpose()?;
+    let settings = global.resolve_if_named(around)?;
     let profile = settings.as_ref().and_then(|settings| match &settings.place {
         IdentitySource::Profile(profile) => Some(profile),
         IdentitySource::Network(_) => None,

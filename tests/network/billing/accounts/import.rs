@@ -35,13 +35,14 @@ fn an_import_names_each_bad_row_and_applies_all_or_nothing() {
         "e,basic,y,01/02/2026,,",
         "B B,basic,z,FIRST,,",
         "b,pro,,FIRST,,",
+        "f,gold,w,FIRST,,",
     ];
     let (height, said) = (
         provider.height(),
-        provider.is_refused(&provider.import(&[&good[..], &bad].concat()), "bad rows (5)"),
+        provider.is_refused(&provider.import(&[&good[..], &bad].concat()), "bad rows (6)"),
     );
     for part in [
-        "row 4: there is no plan `gold`",
+        "rows 4, 9: there is no plan `gold`",
         "row 5: project=shop belongs to a",
         "row 6:",
         "row 7:",

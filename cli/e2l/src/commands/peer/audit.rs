@@ -1,19 +1,18 @@
 //! `e2l peer audit`: verifies whole ledgers block by block, and compares them.
 
 mod export;
+mod files;
 mod offline;
 
 use self::export::Export;
-use self::offline::{LedgerFiles, Offline, Replayer};
-use crate::commands::verify::no_genesis;
+pub use self::files::audit_files;
+use self::offline::{Offline, Replayer};
 use crate::error::{CliError, CliResult, Exit};
 use crate::files::checkpoint;
 use crate::output::progress::Progress;
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::session::{Session, say_wrapped};
-use crate::settings::{Environment, Global};
 use e2l_client::{LedgerClient, VerifyError};
-use e2l_devnet::{NetworkDir, read_genesis};
 use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, Digest, GenesisFile};
 use e2l_reader::{Checkpoint, learn_changes};
@@ -22,7 +21,6 @@ use futures::StreamExt;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 /// Maximum number of concurrent requests to one peer.
 pub(super) const AT_ONCE: usize = 8;
@@ -83,73 +81,6 @@ const FIELDS: [&str; 7] = [
     "valid",
     "finding",
 ];
-
-/// Audits the ledger in a data directory, without an identity or a peer.
-///
-/// # Errors
-/// Exit 1 when the ledger is false, 2 when a file cannot be read.
-pub fn audit_files(
-    args: &AuditArgs,
-    data_dir: &Path,
-    global: &Global,
-    around: &Environment<'_>,
-) -> CliResult<()> {
-    let settings = global
-        .names_a_network(around)
-        .then(|| global.resolve(around))
-        .transpose()?;
-    let genesis = match (&args.genesis, &settings) {
-        (Some(file), _) => Arc::new(read_genesis(file)?),
-        (None, Some(settings)) => settings.genesis()?,
-        (None, None) => {
-            let file = data_dir.join("..").join(NetworkDir::GENESIS);
-            if !file.exists() {
-                return Err(no_genesis(&format!(
-                    "{} has no genesis beside it",
-                    data_dir.display()
-                )));
-            }
-            let genesis = read_genesis(&file)?;
-            let note = format!(
-                "the genesis is the ledger's own: compare its fingerprint with yours\n{}",
-                genesis.genesis.digest()
-            );
-            say_wrapped(Style::Warn, &note);
-            Arc::new(genesis)
-        }
-    };
-    let (format, path) = match &settings {
-        Some(settings) => (settings.format, settings.checkpoint.clone()),
-        None => (global.format(around)?, global.checkpoint(around, None)),
-    };
-    let beside = Some(data_dir.join("../chaincode")).filter(|directory| directory.is_dir());
-    let components = (args.chaincode_dir.clone().or(beside)).or_else(|| settings?.chaincode_dir());
-    let trusted = Anchor::checked(&genesis.genesis);
-    let known = read_checkpoint(path.as_deref(), &trusted)?;
-    let offline = Offline::new(&genesis, components.clone())?;
-    let export = export(args, &genesis, components.as_deref())?;
-    // The files list all configuration changes since the genesis, so start with an anchor that knows only the genesis.
-    let anchor = &trusted.afresh();
-    let consumers = BlockConsumers(args.replay.then(|| offline.replayer()).transpose()?, export);
-    let mut audited = AuditResult::of(data_dir.display().to_string());
-    let mut auditor = Auditor::new(anchor, anchor.genesis_header().clone());
-    audited.finding = read(
-        &mut auditor,
-        (offline.ledger(data_dir)?, anchor),
-        consumers,
-        &mut audited,
-    )
-    .err();
-    audited.take(&auditor);
-    // The files may contain a resume that has dropped the checkpoint's block. So check the checkpoint again.
-    trusted.learn_all(anchor);
-    read_checkpoint(path.as_deref(), &trusted)?;
-    audited.contains(known);
-    let all = [audited];
-    print(format, &all)?;
-    verdict(&all, args)?;
-    move_checkpoint(path.as_deref(), anchor, &all)
-}
 
 fn read_checkpoint(path: Option<&Path>, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     path.map_or(Ok(None), |path| checkpoint::read(path, anchor))
@@ -346,21 +277,6 @@ async fn walk(
     }
     if let Some(export) = &consumers.1 {
         export.write_failed_proposals(client).await?;
-    }
-    Ok(())
-}
-
-/// Audits the ledger in a stopped peer's data directory.
-fn read(
-    auditor: &mut Auditor<'_>,
-    (mut ledger, anchor): (LedgerFiles, &Anchor),
-    mut consumers: BlockConsumers,
-    audited: &mut AuditResult,
-) -> Result<(), Finding> {
-    let mut progress = Progress::new("files", "block", 0);
-    while let Some((encoded, proof)) = ledger.next(&mut progress.all, anchor)? {
-        consumers.take(auditor, audited, &encoded, &proof)?;
-        progress.show(auditor.height());
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ fn installed(session: &Session) -> Option<Installation> {
 
 /// Checks the portal's peer, settings, port and backups, and returns its settings. An error includes the remedy.
 fn examine(home: &Installation) -> Result<Settings, String> {
-    if home.peer.join("peer.toml").exists() && !home.peer.join("signing.key").exists() {
+    if home.peer_settings().exists() && !home.peer_can_run() {
         return Err("its peer has no signing key; after a lost disk, run `e2l portal restore`".to_owned());
     }
     let settings = Settings::load(Some(&home.portal_settings()))?;

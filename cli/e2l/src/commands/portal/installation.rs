@@ -33,6 +33,18 @@ impl Installation {
     pub fn portal_settings(&self) -> PathBuf {
         self.portal.join("portal.toml")
     }
+
+    pub fn peer_settings(&self) -> PathBuf {
+        self.peer.join("peer.toml")
+    }
+
+    /// Returns `true` if the peer has its signing key. A restore installs that last, so a peer without one has never run.
+    pub fn peer_can_run(&self) -> bool {
+        self.peer
+            .join("signing.key")
+            .metadata()
+            .is_ok_and(|key| key.len() > 0)
+    }
 }
 
 /// Copies a file or a directory's content, and syncs it. A symbolic link is refused: root must not copy what another user points it to.

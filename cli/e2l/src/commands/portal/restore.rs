@@ -56,12 +56,7 @@ pub async fn run(args: &RestoreArgs) -> CliResult<()> {
         ));
     }
     let (data, marker) = (home.peer.join("data"), home.peer.join(UNFINISHED));
-    // The resume installs the signing key last, so a peer without one has never run.
-    let can_run = home
-        .peer
-        .join("signing.key")
-        .metadata()
-        .is_ok_and(|key| key.len() > 0);
+    let can_run = home.peer_can_run();
     let failed = |error: io::Error| CliError::file("restore", &backup, &error);
     let finish = || {
         give_to_owner(&home.peer)
@@ -82,7 +77,7 @@ pub async fn run(args: &RestoreArgs) -> CliResult<()> {
         set_aside(&data).map_err(failed)?;
     }
     copy(&backup.join(LEDGER), &home.peer.join(LEDGER)).map_err(failed)?;
-    let base = resume_alone(&session, &home.peer.join("peer.toml"), |base| {
+    let base = resume_alone(&session, &home.peer_settings(), |base| {
         check_is_newest(&backup, base.height, &backups)?;
         restore_customers(&backup, &home.portal).map_err(failed)
     })?;
