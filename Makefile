@@ -41,7 +41,7 @@ build-tests: ## build everything that `make test` needs, and install what it nee
 test: build-tests ## build and run all tests, on real Docker engines (installs Debian's docker.io where none is)
 	@scripts/test.sh
 
-test-long: build-tests ## what takes longer than CI may: E2L_SEEDS=10000 E2L_ROUNDS=5 E2L_FUZZ_ROUNDS=10 E2L_FAULT_ROUNDS=20 E2L_SEED=1; goes on where it was stopped
+test-long: build-tests ## what takes longer than CI may: hours, unless you choose smaller sizes (see scripts/test-long.sh); goes on where it was stopped
 	@scripts/test-long.sh
 
 fuzz: setup ## fuzz every decoder and verifier, E2L_SECONDS=60 each (installs cargo-fuzz where it is missing)

@@ -2,7 +2,7 @@
 //! killed, stopped, overrun or full. Afterwards every transition of every container, as the engine's own inspection has it,
 //! is on the ledger once, observed or inferred, with the times and exit code of inspection, or a gap covers it.
 //!
-//! `E2L_ROUNDS` (default 8; `make test-long` makes more) sets how many, `E2L_SEED` which. Needs root; see `PrivateEngine`.
+//! `E2L_ROUNDS` (default 3; `make test-long` makes more) sets how many, `E2L_SEED` which. Needs root; see `PrivateEngine`.
 
 mod check;
 mod crowding;

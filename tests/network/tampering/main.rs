@@ -2,7 +2,7 @@
 //! is served, none makes the reader say something else, and what is damaged is made whole byte for byte by the parts
 //! that do so in a running peer, from two other peers that run. The same without edits raises no alarm.
 //!
-//! `E2L_TAMPER_EDITS` (default 200; `make test-long` makes more) sets how many, `E2L_SEED` which.
+//! `E2L_TAMPER_EDITS` (default 100; `make test-long` makes more) sets how many, `E2L_SEED` which.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod blocks;
