@@ -19,7 +19,7 @@ fn daily_rows() -> String {
     let rows = (1..=30).map(|number| {
         format!(
             "{},{}T00:00:00Z,{} 00:00:00,24,0.01,0.24,EUR\n",
-            made_up_id("db"),
+            made_up_id("job"),
             day(number),
             day(number + 1)
         )
@@ -42,11 +42,11 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
             Vec::from_iter(said(&output).split_whitespace()).join(" "),
         )
     };
-    let one_row = |cells: &str| format!("{HEADER}db,2026-11-01T00:00:00Z,2026-12-01T00:00:00Z,{cells}\n");
-    let in_dollars = "resourceId,quantity,cost,billingCurrency\ndb,720,7.20,USD\n";
-    let in_tokyo = format!("{HEADER}db,2026-11-01 09:00,2026-12-01 09:00,720,0.01,7.20,EUR");
+    let one_row = |cells: &str| format!("{HEADER}job,2026-11-01T00:00:00Z,2026-12-01T00:00:00Z,{cells}\n");
+    let in_dollars = "resourceId,quantity,cost,billingCurrency\njob,720,7.20,USD\n";
+    let in_tokyo = format!("{HEADER}job,2026-11-01 09:00,2026-12-01 09:00,720,0.01,7.20,EUR");
     let of_opencost = |days| {
-        let rows = (1..=days).map(|day| format!("2026-11-{day:02},,,db,0.24\n"));
+        let rows = (1..=days).map(|day| format!("2026-11-{day:02},,,job,0.24\n"));
         format!(
             "Date,Namespace,Pod,Container,TotalCost\n{}",
             String::from_iter(rows)
@@ -70,25 +70,25 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
             "row 31: it ends at `2026-10-01 00:00:00`, before it starts",
         ),
         (
-            format!("{HEADER}db,2026-10-02,2026-11-01,720,0.01,7.20,EUR"),
+            format!("{HEADER}job,2026-10-02,2026-11-01,720,0.01,7.20,EUR"),
             &[],
             1,
             "it is for another time than",
         ),
         (
-            format!("{HEADER}db,1.11.2026,30.11.2026,720,0.01,7.20,EUR"),
+            format!("{HEADER}job,1.11.2026,30.11.2026,720,0.01,7.20,EUR"),
             &[],
             0,
             "1 row agrees",
         ),
         (
-            format!("{HEADER}db,11/1/2026,12/1/2026,720,0.01,7.20,EUR"),
+            format!("{HEADER}job,11/1/2026,12/1/2026,720,0.01,7.20,EUR"),
             &[],
             2,
             "add --dates dmy or --dates mdy",
         ),
         (
-            format!("{HEADER}db,11/1/2026,12/1/2026,720,0.01,7.20,EUR"),
+            format!("{HEADER}job,11/1/2026,12/1/2026,720,0.01,7.20,EUR"),
             &["--dates", "mdy"],
             0,
             "1 row agrees",
@@ -197,7 +197,7 @@ fn all_focus_rows_of_a_month_add_up_to_what_is_owed() {
     assert_eq!(
         std::fs::read_to_string(&file)
             .unwrap()
-            .matches(",db,Container,")
+            .matches(",job,Container,")
             .count(),
         2
     );

@@ -8,8 +8,9 @@ use serde_json::Value;
 pub fn november() -> Office {
     let scenario = on_the_second();
     let ago = |day| ago(&scenario, day);
+    // The id that is made from this name has a letter. The FOCUS validator reads one of digits alone as a number, and crashes.
     Office::set(
-        &[scenario.life("db", ago("2026-10-20"), ago("2026-12-10"), &[PROJECT])],
+        &[scenario.life("job", ago("2026-10-20"), ago("2026-12-10"), &[PROJECT])],
         scenario,
     )
 }

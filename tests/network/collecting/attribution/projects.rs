@@ -98,7 +98,7 @@ fn each_container_is_billed_to_its_own_project() {
     );
     network.decide(&["chaincode", "propose", "billing"]);
     for (name, selector, starts, warning) in [
-        ("shop", "project=shop", "2", ""),
+        ("shop", "project=shop", "2", "may be their image's: by-hand"),
         ("forum", "project=forum", "2", ""),
         (
             "victim",

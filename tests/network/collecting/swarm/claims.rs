@@ -133,12 +133,15 @@ fn a_statement_names_the_forgery(fixture: &RecordedSwarm, forged: &str) {
     network.run("provider", &["tariff", "propose", file.to_str().unwrap()]);
     network.run("user", &["tariff", "agree", "provider/shop"]);
     network.run("provider", &["statement", "issue"]);
-    for (command, succeeds) in [("show", true), ("accept", false)] {
+    for command in ["show", "accept"] {
         let output = network.e2l("user", &["statement", command, "provider/shop/1"]);
         let text = e2l_tests::said(&output);
         assert_eq!(text.matches("NOT CONFIRMED").count(), 1, "{text}");
         assert!(text.contains(&forged[..12]), "{text}");
-        assert_eq!(output.status.success(), succeeds, "{text}");
+        assert!(
+            !output.status.success() && text.contains("--allow unconfirmed"),
+            "{text}"
+        );
     }
     network.run(
         "user",
