@@ -5,6 +5,7 @@
 //! later gap need not begin before the last comparison.
 
 use super::Known;
+use super::known::LOGGED_WITHIN;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::Gap;
 
@@ -20,8 +21,8 @@ pub(super) fn narrow_gaps(known: &Known, events: &mut [Event], now_nano: i64) {
     of_known.for_each(|event| narrow_gap(known, event, now_nano));
 }
 
-/// If `event` is a gap, moves its start forward to the last comparison with the container engine. `now_nano`
-/// is by the collector's clock.
+/// If `event` is a gap, moves its start forward to the last comparison with the container engine, or to the start
+/// of the recorded run. `now_nano` is by the collector's clock.
 pub fn narrow_gap(known: &Known, event: &mut Event, now_nano: i64) {
     let Some(time) = Gap::of(event).and_then(|gap| gap.time()) else {
         return;
@@ -29,11 +30,18 @@ pub fn narrow_gap(known: &Known, event: &mut Event, now_nano: i64) {
     let watched = known.watched_nano();
     let was_set_back = watched.max(known.read_nano()) > Some(time.end.max(now_nano));
     let assumed = was_set_back.then(|| time.end.saturating_sub(ASSUMED_LENGTH));
-    if let Some(from) = watched
+    let compared = watched
         .into_iter()
         .chain(assumed)
-        .find(|from| time.contains(from))
-    {
+        .find(|from| time.contains(from));
+    // Kubernetes dates a run just after its `start` event. A gap from that event on would put the whole run in doubt.
+    let started = known
+        .container(&event.actor_id)
+        .filter(|entry| entry.phase.is_alive() && entry.last_nano <= time.start)
+        .and_then(|entry| entry.started)
+        .map(|moment| moment.nano)
+        .filter(|nano| time.contains(nano) && nano.abs_diff(time.start) <= LOGGED_WITHIN.unsigned_abs());
+    if let Some(from) = compared.max(started) {
         let narrowed = Gap {
             from: Some(from),
             ..Gap::default()

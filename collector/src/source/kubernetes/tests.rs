@@ -172,7 +172,8 @@ impl Replay {
 
     fn take(&mut self, event: Event, ended_runs: Option<Range<i64>>) {
         let before = reconcile::before(&self.known, &event, ended_runs, event.received_nano);
-        for event in before.into_iter().chain([event]) {
+        for mut event in before.into_iter().chain([event]) {
+            reconcile::annotate(&self.known, &mut event);
             self.known.note(&event);
             self.events.push(event);
         }
@@ -395,6 +396,7 @@ fn whenever_the_collector_is_down_the_truth_lies_within_the_range() {
     let mut widened = 0;
     for (begin, seconds) in (1..60).step_by(2).flat_map(|begin| [(begin, 3), (begin, 30)]) {
         let outage = whole.opened_nano + begin * SECOND..whole.opened_nano + (begin + seconds) * SECOND;
+        let watched = Interval::new(0, outage.start);
         let replay = Replay::of(outage, 0..0);
         for name in whole.names() {
             let (truth, usage) = (whole.usage(name), replay.usage(name));
@@ -407,6 +409,8 @@ fn whenever_the_collector_is_down_the_truth_lies_within_the_range() {
                 (usage.run.least..=usage.run.most).contains(&truth.run.least),
                 "{context}"
             );
+            let certain = whole.life(name).measure(watched, &Watch::default()).run.least;
+            assert!(usage.run.least >= certain, "{certain} ns were watched: {context}");
             let requested =
                 usage.metered[Meter::RequestedCpu].least..=usage.metered[Meter::RequestedCpu].most;
             assert!(
@@ -425,6 +429,14 @@ fn whenever_the_collector_is_down_the_truth_lies_within_the_range() {
         }
     }
     assert!(widened > 0, "some outage hides a run");
+}
+
+#[test]
+fn a_pod_that_goes_in_an_outage_before_any_comparison_counts_up_to_that_outage() {
+    let name = "acme/web-6c85d44544-lns7s/app";
+    let started = Replay::of(0..0, 0..0).life(name).runs[0].time.from;
+    let replay = Replay::of(started + 2 * SECOND..started + 70 * SECOND, 0..0);
+    assert_eq!(replay.usage(name).run.least, 2 * SECOND as u128);
 }
 
 #[test]
