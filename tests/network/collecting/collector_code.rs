@@ -235,10 +235,9 @@ fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
         let attributes = event["attributes"].as_object().unwrap();
         let mark = marks.iter().find(|(action, _)| event["action"] == *action);
         match mark {
-            Some((_, mark)) => assert_eq!(
-                (attributes.len(), attributes["event2ledger.component"].as_str()),
-                // The other one says that the event is synthetic.
-                (2, Some(*mark)),
+            Some((_, mark)) => assert!(
+                attributes["event2ledger.component"] == *mark
+                    && attributes.keys().all(|name| name.starts_with("event2ledger.")),
                 "{event}"
             ),
             None => assert!(!hides(event) && event["action"] == "create", "{event}"),

@@ -256,6 +256,8 @@ fn run_workloads(cluster: &Cluster) {
         kubectl -n acme rollout status deployment web"#,
         workloads.display()
     ));
+    // Kubernetes forgets the end of a pod that is removed while the collector restarts.
+    cluster.wait_for("[ $(kubectl -n acme get pods -l app=web -o name | wc -l) = 2 ]");
     cluster.upgrade("--set collector.env.E2L_COLLECTOR_HEARTBEAT_EVERY_S=2");
 
     // This pod runs when the collector stops, and begins its crash loop during the outage.

@@ -48,7 +48,12 @@ fn wait_for_container(fixture: &Artefacts, printed: &str, get: impl Fn(&str, &st
             .contains("shop/first")
             .then_some(())
     });
-    assert!(get("/healthz", "").contains("ok"));
+    // A backup that was tried before the peer had started is repeated after a pause.
+    wait_until("the portal is healthy", TIMEOUT, || {
+        let answer = get("/healthz", "");
+        eprintln!("{answer}");
+        answer.contains("ok").then_some(())
+    });
 }
 
 #[test]
