@@ -58,6 +58,7 @@ class Era:
         self.found: list[int] = []  # when it was known to run, for F
         self.run_label: str | None = None
         self.restated_run: Run | None = None
+        self.follows_a_run = False  # in an earlier era
 
     def begin(self, moment: int, is_exact: bool) -> Run:
         guessed, self.restated_run = self.restated_run, None
@@ -72,6 +73,10 @@ class Era:
         self.runs.append(Run(moment, is_exact))
         return self.runs[-1]
 
+    def current(self) -> Run | None:
+        latest = max((run for run in reversed(self.runs) if run.end == EVER), key=lambda run: run.start, default=None)
+        return latest if latest and is_close(latest.start, self.runs[-1].start, False) else None
+
     def read(self, event: proofs.Event, following: str) -> None:
         count, is_restatement = len(self.runs), event.action == "running" and event.has("restated")
         if event.action == "start":
@@ -81,7 +86,7 @@ class Era:
             if event.is_inferred and len(self.runs) == count:
                 self.marks.append((event.received, False, False))
                 self.removal = EVER
-        elif is_restatement and not self.runs:
+        elif is_restatement and not self.runs and not self.follows_a_run:
             run = self.begin(event.started or event.time, event.started is not None)
             self.restated_run = None if run.has_exact_start else run
             self.marks.append((event.time, True, event.has("paused")))
@@ -105,7 +110,7 @@ class Era:
 
     def finish(self, event: proofs.Event) -> None:
         moment, is_exact, self.run_label = event.finished or event.time, event.finished is not None, None
-        candidates = [run for run in (self.runs[-1:] if self.recording.created else self.runs) if run.end == EVER]
+        candidates = [run for run in ([self.current()] if self.recording.created else self.runs) if run and run.end == EVER]
         if event.started is not None:
             run = self.begin(event.started, True)
         elif candidates:
@@ -200,8 +205,9 @@ def eras_of(recording: proofs.Recording) -> list[Era]:
         if event.action == "clock" and event.step:
             old, new = eras[-1], Era(recording)
             eras.append(new)
+            new.follows_a_run = old.follows_a_run or bool(old.runs)
             steps.append((event.time - event.step, event.time))
-            if old.runs and (run := old.runs[-1]).end == EVER:
+            if run := old.current():
                 run.end, run.has_exact_end, run.is_cut = event.time - event.step, True, True
                 new.runs.append(Run(event.time, True, is_cut=True, first_start=run.first_start or run.start))
                 new.marks += [(event.time, True, is_paused) for at, _, is_paused in old.marks if at >= run.start][-1:]
