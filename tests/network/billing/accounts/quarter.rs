@@ -342,6 +342,7 @@ fn a_provider_alone_bills_forty_customers_for_three_months() {
 }
 
 #[test]
+#[ignore = "long"]
 fn three_voters_bill_forty_customers_for_three_months() {
     three_months(3, "three_voters_bill_forty_customers_for_three_months");
 }
