@@ -48,7 +48,6 @@ fn wait_for_container(fixture: &Artefacts, printed: &str, get: impl Fn(&str, &st
             .contains("shop/first")
             .then_some(())
     });
-    // A backup that was tried before the peer had started is repeated after a pause.
     wait_until("the portal is healthy", TIMEOUT, || {
         let answer = get("/healthz", "");
         eprintln!("{answer}");
