@@ -23,6 +23,8 @@ const REMOVED: usize = 2 * MOST_BETWEEN as usize;
 const MOST_BETWEEN: u64 = 1024;
 /// Longest delay between the time that inspection reports and the time of the matching event, in nanoseconds.
 pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
+/// The delay between a start and its event that readers allow for, in nanoseconds.
+const REPORTED_WITHIN: i64 = 1_000_000_000;
 
 /// Returns whether this is a containerd id, which a later container can reuse.
 pub fn is_of_containerd(id: &str) -> bool {
@@ -250,7 +252,12 @@ impl Known {
             Some(gap) => gap.start,
             None => container.last_nano.max(self.watched_nano.unwrap_or_default()),
         };
-        Some(since.max(container.compared_nano))
+        let since = since.max(container.compared_nano);
+        // The process may have ended before the engine reported its start.
+        let started = container.started.map(|moment| moment.nano).filter(|started| {
+            since == container.last_nano && (0..=REPORTED_WITHIN).contains(&since.saturating_sub(*started))
+        });
+        Some(started.unwrap_or(since))
     }
 
     /// Updates the state after a snapshot was compared and all differences were recorded.

@@ -186,3 +186,10 @@ fn a_run_within_a_gap_is_inferred_although_the_spool_is_dated_ahead() {
         [("create", 1000), ("gap", 1007), ("start", 1007), ("die", 1014)]
     );
 }
+
+#[test]
+fn the_late_report_of_a_start_is_no_sign_of_life() {
+    let (known, model) = life(&["start"], 2);
+    assert!(model.events[1].time_nano > 1007 * SECOND);
+    assert_eq!(known.last_alive(&model.state.id), Some(1007 * SECOND));
+}
