@@ -235,11 +235,19 @@ fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
         let attributes = event["attributes"].as_object().unwrap();
         let mark = marks.iter().find(|(action, _)| event["action"] == *action);
         match mark {
-            Some((_, mark)) => assert!(
-                attributes["event2ledger.component"] == *mark
-                    && attributes.keys().all(|name| name.starts_with("event2ledger.")),
-                "{event}"
-            ),
+            Some((action, mark)) => {
+                let mut names = Vec::from_iter(attributes.keys().map(String::as_str));
+                // A start says that it will be restated, and when a run without an end was last alive.
+                let of_start = ["event2ledger.restated", "event2ledger.alive_nano"];
+                names.retain(|name| *action != "start" || !of_start.contains(name));
+                names.sort_unstable();
+                assert_eq!(
+                    names,
+                    ["event2ledger.component", "event2ledger.synthetic"],
+                    "{event}"
+                );
+                assert_eq!(attributes["event2ledger.component"], *mark, "{event}");
+            }
             None => assert!(!hides(event) && event["action"] == "create", "{event}"),
         }
         if event["action"] == "die" {

@@ -48,11 +48,8 @@ fn wait_for_container(fixture: &Artefacts, printed: &str, get: impl Fn(&str, &st
             .contains("shop/first")
             .then_some(())
     });
-    wait_until("the portal is healthy", TIMEOUT, || {
-        let answer = get("/healthz", "");
-        eprintln!("{answer}");
-        answer.contains("ok").then_some(())
-    });
+    let health = get("/healthz", "");
+    assert!(health.contains("ok"), "{health}");
 }
 
 #[test]
