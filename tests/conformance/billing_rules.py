@@ -77,8 +77,17 @@ class Era:
         latest = max((run for run in reversed(self.runs) if run.end == EVER), key=lambda run: run.start, default=None)
         return latest if latest and is_close(latest.start, self.runs[-1].start, False) else None
 
+    def interrupted(self) -> Run | None:
+        last = max(reversed(self.runs), key=lambda run: run.start, default=None)
+        return self.current() or (last if last and last.end == EVER else None)
+
     def read(self, event: proofs.Event, following: str) -> None:
         count, is_restatement = len(self.runs), event.action == "running" and event.has("restated")
+        if event.action in ("start", "die", "inspect") and event.started is not None:
+            until = EVER if event.action == "start" else event.finished or event.time
+            for run in self.runs:
+                if run.first_start is not None and run.end == EVER and run.first_start < event.started <= run.start < until:
+                    run.first_start = event.started
         if event.action == "start":
             if not (self.recording.created and event.started is None and self.run_label and self.run_label == event.own("run")):
                 self.begin(event.started or event.time, event.started is not None)
@@ -207,7 +216,7 @@ def eras_of(recording: proofs.Recording) -> list[Era]:
             eras.append(new)
             new.follows_a_run = old.follows_a_run or bool(old.runs)
             steps.append((event.time - event.step, event.time))
-            if run := old.current():
+            if run := old.interrupted():
                 run.end, run.has_exact_end, run.is_cut = event.time - event.step, True, True
                 new.runs.append(Run(event.time, True, is_cut=True, first_start=run.first_start or run.start))
                 new.marks += [(event.time, True, is_paused) for at, _, is_paused in old.marks if at >= run.start][-1:]

@@ -92,3 +92,30 @@ fn a_container_that_was_found_running_is_not_paused_after_a_step() {
     let paused = life.measure(ALWAYS, &listing(&[0, 20_000])).paused;
     assert_eq!(seconds(paused), (400, 400));
 }
+
+#[test]
+fn a_restart_that_was_not_recorded_before_a_step_leaves_no_run_open() {
+    let found = Event {
+        observation: Observation::Inferred,
+        received_nano: 6500 * SECOND,
+        ..inspected("start", 5500, 5500, None)
+    };
+    for between in [vec![], vec![found.clone()], vec![found, step(7000, 3)]] {
+        let end = if between.len() == 2 { 8005 } else { 8002 };
+        let mut history = vec![inspected("start", 5000, 5000, None), step(6000, 2)];
+        history.extend(between);
+        history.push(inspected("die", end, 5500, Some(end)));
+        let watch = listing(&[0, 20_000]);
+        let run = Life::of(ID, &history, &watch).measure(ALWAYS, &watch).run;
+        assert_eq!(seconds(run), (3000, 3000), "{} events", history.len());
+    }
+}
+
+#[test]
+fn a_run_is_continued_although_an_earlier_one_was_reported_after_it() {
+    let life = run(&[inspected("die", 4100, 4000, Some(4100)), step(6000, 2)], 7002);
+    assert_eq!(
+        seconds(life.measure(ALWAYS, &listing(&[0, 20_000])).run),
+        (2100, 2100)
+    );
+}

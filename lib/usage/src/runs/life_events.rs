@@ -20,7 +20,7 @@ pub(crate) use clock_steps::clock_step;
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
 /// of 0.66 s were measured. The delay matters only if the collector could not get the exact time by
 /// inspecting the container.
-pub(crate) const REPORT_DELAY: i64 = 1_000_000_000;
+pub const REPORT_DELAY: i64 = 1_000_000_000;
 
 /// If an inventory lists a container as paused within this many nanoseconds of a `pause` or `unpause` event,
 /// the inventory is ignored. The event is more exact, and the two times come from different clocks.
@@ -315,6 +315,7 @@ impl LifeEvents {
     }
 
     fn start(&mut self, event: &Event, facts: &Facts) {
+        self.notice_restart(facts.started_nano, i64::MAX);
         let open = self.open;
         let started = Moment::of(facts.started_nano.map(|nano| self.part_start(nano)), event);
         // containerd reports no start time, so a collector that has lost its spool names the run by its process.
@@ -391,6 +392,7 @@ impl LifeEvents {
                 .or_else(|| event.attributes.get("exitCode")?.parse().ok()),
             oom_killed: facts.oom_killed == Some(true),
         };
+        self.notice_restart(facts.started_nano, ended.nano);
         let started = facts.started_nano.map(|nano| self.part_start(nano));
         if let Some(started) = started {
             // Inspection gives both the start and the end of the run.

@@ -41,6 +41,20 @@ impl LifeEvents {
         continued.map_or(started_nano, |(_, since)| since)
     }
 
+    /// Takes a reported run for the continued one if it went on during the last step. The container was then restarted
+    /// before that step without a recorded event, and no later event would end the continuation.
+    pub(super) fn notice_restart(&mut self, started_nano: Option<i64>, until: i64) {
+        if let Some(started) = started_nano
+            && let Some((first, since)) = self.continued
+            && first.nano < started
+            && Interval::new(started, until).contains(since)
+            && let Some(run) = self.started_at(since).and_then(|at| self.runs.get_mut(at))
+            && run.ended.is_none()
+        {
+            self.continued = Some((exact(started), since));
+        }
+    }
+
     /// Begins a new era at the time of a `clock` event.
     pub(super) fn set_clock(&mut self, event: &Event) {
         let Some(by) = clock_step(event) else { return };
@@ -50,7 +64,7 @@ impl LifeEvents {
             old: now.saturating_sub(by),
             new: now,
         };
-        let start = ended.interrupt(step.old);
+        let interrupted = ended.interrupt(step.old);
         ended.ending_step = Some(step);
         *self = Self {
             limits: take(&mut ended.limits),
@@ -61,12 +75,11 @@ impl LifeEvents {
             process: ended.process.take(),
             first: Some(now),
             is_from_creation: ended.is_from_creation,
-            continued: start.map(|start| (start, now)),
+            continued: interrupted.map(|(start, _)| (start, now)),
             ..Self::default()
         };
         self.limits.is_clock_set_back |= by < 0;
-        if start.is_some() {
-            let since = ended.newest.map_or(i64::MIN, |start| start.nano);
+        if let Some((_, since)) = interrupted {
             let is_paused = ended.pauses.last().is_some_and(|(at, is_paused)| {
                 *is_paused && *at >= since && ended.found_running.iter().all(|found| found <= at)
             });
@@ -76,12 +89,17 @@ impl LifeEvents {
         self.earlier.push(ended);
     }
 
-    /// Ends the part of the run that goes on at `until`. Returns the start of its first part; `None` if no run goes on.
-    fn interrupt(&mut self, until: i64) -> Option<Moment> {
-        let run = self.current().and_then(|at| self.runs.get_mut(at))?;
+    /// Ends the part of the run that goes on at `until`. Returns the starts of its first part and of this one;
+    /// `None` if no run goes on.
+    fn interrupt(&mut self, until: i64) -> Option<(Moment, i64)> {
+        // Nothing else would end the run that starts last, even if an earlier one was reported after it.
+        let at = self
+            .current()
+            .or_else(|| Some(self.runs.last_before(|_| true)?.0))?;
+        let run = self.runs.get_mut(at).filter(|run| run.ended.is_none())?;
         run.ended = Some((exact(until), End::ClockSet));
         let continued = self.continued.filter(|(_, since)| *since == run.started.nano);
-        Some(continued.map_or(run.started, |(start, _)| start))
+        Some(continued.unwrap_or((run.started, run.started.nano)))
     }
 
     /// Cuts `held` to the times that the clock has shown in this era alone. Inventories name no era, and count only then.
