@@ -9,6 +9,7 @@ use e2l_ledger::Action;
 use e2l_ledger::attributes::{CREATED, LABELS_FROM, RESTART_COUNT, RUN, is_image_unread, is_provisional};
 use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
+use e2l_usage::REPORT_DELAY;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
@@ -23,8 +24,6 @@ const REMOVED: usize = 2 * MOST_BETWEEN as usize;
 const MOST_BETWEEN: u64 = 1024;
 /// Longest delay between the time that inspection reports and the time of the matching event, in nanoseconds.
 pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
-/// The delay between a start and its event that readers allow for, in nanoseconds.
-const REPORTED_WITHIN: i64 = 1_000_000_000;
 
 /// Returns whether this is a containerd id, which a later container can reuse.
 pub fn is_of_containerd(id: &str) -> bool {
@@ -255,7 +254,7 @@ impl Known {
         let since = since.max(container.compared_nano);
         // The process may have ended before the engine reported its start.
         let started = container.started.map(|moment| moment.nano).filter(|started| {
-            since == container.last_nano && (0..=REPORTED_WITHIN).contains(&since.saturating_sub(*started))
+            since == container.last_nano && (0..=REPORT_DELAY).contains(&since.saturating_sub(*started))
         });
         Some(started.unwrap_or(since))
     }

@@ -93,7 +93,7 @@ pub use rows::{
     meter_objects, paused, quantity_fields, run_fields, run_object, run_row,
 };
 pub use runs::life::{ClockStep, End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
-pub use runs::life_events::LifeEvents;
+pub use runs::life_events::{LifeEvents, REPORT_DELAY};
 pub use runs::share::Share;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};
 pub use text::{brief_gap, decimal};

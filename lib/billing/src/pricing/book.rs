@@ -8,13 +8,11 @@ use crate::tariff::terms::{PricedLine, Terms};
 use billing_terms::Bills;
 use e2l_ledger::Action;
 use e2l_usage::{
-    Container, End, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, SeriesHistory,
-    Uncertainty, Watch, continued_life, merged,
+    Container, End, EventRef, Filter, Gathered, Interval, Key, Life, REPORT_DELAY, Recorder, Run, SHORT_ID,
+    SeriesHistory, Uncertainty, Watch, continued_life, merged,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum difference between an event's time and the start or end that it reports, in nanoseconds.
-const REPORTED_WITHIN: i64 = 1_000_000_000;
 /// If more than this many runs of a container start at the same time, each of these runs lists at most this
 /// many events. No container engine reports such runs, so the limit only bounds the work that forged events
 /// cause.
@@ -155,12 +153,12 @@ impl<'a> ContainerUsage<'a> {
 /// Returns the first event on the ledger that reports a run's start or end. `next` is the start of the next
 /// run.
 fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'a EventRef> {
-    let from = run.time.from.saturating_sub(REPORTED_WITHIN);
+    let from = run.time.from.saturating_sub(REPORT_DELAY);
     let events = container.deciding_events(Interval::new(from, next.max(run.time.from.saturating_add(1))));
     let reports = |event: &&EventRef| match Action::of(&event.action) {
         Action::Start | Action::Running => true,
         Action::Clock => event.time_nano == run.time.from,
-        Action::Die | Action::Inspect => event.time_nano >= run.time.to.saturating_sub(REPORTED_WITHIN),
+        Action::Die | Action::Inspect => event.time_nano >= run.time.to.saturating_sub(REPORT_DELAY),
         _ => false,
     };
     events.iter().filter(reports).min_by_key(|event| event.height)
