@@ -8,6 +8,7 @@
 //! `chaincode`, `network` and `peer` use `proposal`.
 
 pub mod argument;
+mod bad_rows;
 pub mod bench;
 pub mod billing;
 pub mod chaincode;

@@ -106,15 +106,16 @@ fn a_bad_row_or_a_clients_key_records_nothing() {
         "shop,traffic,1GB,,counter,,2d",
         "shop,volume,1GB,,,2200-01-01,",
         ",volume,1GB,,,,",
+        ",volume,2GB,,,,",
     ]);
-    let text = provider.is_refused(&import, "bad rows (6)");
+    let text = provider.is_refused(&import, "bad rows (7)");
     for part in [
         "row 3: row 2 has another value",
         "row 4: `1,5GB` is not a value",
         "row 5: the ledger has 1000000000B",
         "row 6: a level holds",
         "row 7: its time is more than ten minutes ahead",
-        "row 8: `project` is empty",
+        "rows 8, 9: `project` is empty",
     ] {
         assert!(text.contains(part), "no `{part}` in {text}");
     }

@@ -2,11 +2,12 @@
 
 use super::apply::{apply, check, editor, print};
 use super::sheet::Sheet;
+use crate::commands::bad_rows;
 use crate::commands::tariff::some_of;
 use crate::error::{CliError, CliResult};
 use crate::files::csv::Import;
-use crate::output::{Style, quoted};
-use crate::session::{Session, say_wrapped};
+use crate::output::quoted;
+use crate::session::Session;
 use e2l_customers::Edit;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -71,19 +72,6 @@ pub async fn import(
     Ok(Ok(editor.edits))
 }
 
-/// Prints each fault once, with all its rows.
-fn print_faults(faults: &BTreeMap<usize, String>) {
-    let mut rows_of: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (number, why) in faults {
-        rows_of.entry(why).or_default().push(*number);
-    }
-    for (rows, why) in BTreeMap::from_iter(rows_of.into_iter().map(|(why, rows)| (rows, why))) {
-        let noun = if rows.len() == 1 { "row" } else { "rows" };
-        let numbers = Vec::from_iter(rows.iter().map(usize::to_string)).join(", ");
-        say_wrapped(Style::Bad, &format!("{noun} {numbers}: {}", quoted(why)));
-    }
-}
-
 pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliResult<()> {
     let content =
         e2l_input::read(path, Import::LIMITS.bytes).map_err(|error| CliError::file("read", path, &error))?;
@@ -91,7 +79,7 @@ pub(super) async fn run(session: &Session, path: &Path, dry_run: bool) -> CliRes
     let edits = import(session, &name, content, dry_run)
         .await?
         .map_err(|faults| {
-            print_faults(&faults);
+            bad_rows::print(&faults);
             CliError::refused(
                 format!("{name} has bad rows ({}), so nothing was imported", faults.len()),
                 "correct them, and import the file again",

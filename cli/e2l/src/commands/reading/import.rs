@@ -1,10 +1,11 @@
 //! `e2l customer reading import`.
 
 use super::{record, show};
+use crate::commands::bad_rows;
 use crate::error::{CliError, CliResult};
 use crate::files::csv::Import;
-use crate::output::{Style, quoted};
-use crate::session::{Session, say_wrapped};
+use crate::output::quoted;
+use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_portal::NewReading;
 use std::path::Path;
@@ -23,9 +24,7 @@ pub async fn run(session: &Session, path: &Path) -> CliResult<()> {
     let content = content.map_err(|error| CliError::file("read", path, &error))?;
     let rows = rows(&content).map_err(|error| error.within(&name))?;
     let done = record(session, rows, unix_now_nano()).await?.map_err(|faults| {
-        for (number, why) in &faults {
-            say_wrapped(Style::Bad, &format!("row {number}: {}", quoted(why)));
-        }
+        bad_rows::print(&faults);
         CliError::refused(
             format!("{name} has bad rows ({}), so nothing was recorded", faults.len()),
             "correct them, and import it again",
