@@ -1,6 +1,10 @@
 #!/usr/bin/env bash
-# Runs a test program as root with the variables that tests read. scripts/test.sh sets it as cargo's runner.
+# Runs a program as root, if sudo allows it, with the variables that tests read. Network namespaces and container engines of
+# their own need root. This is cargo's runner for such tests, so that nothing is compiled as root.
 set -euo pipefail
+if [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || { [ ! -t 0 ] && ! sudo -n true 2>/dev/null; }; then
+    exec "$@"
+fi
 keep=()
 for name in $(compgen -e); do
     case $name in

@@ -30,15 +30,9 @@ logs=$target/test-long/$tree
 mkdir -p "$logs"
 rm -f "$logs"/*.failed
 
-# As in test.sh: engines of their own need root, and nothing is compiled as root.
-as_root=
-if [ "$(id -u)" -ne 0 ] && command -v sudo >/dev/null && { [ -t 0 ] || sudo -n true 2>/dev/null; }; then
-    as_root="'$PWD/scripts/as-root.sh', "
-fi
-
 say() { printf 'test-long: %s\n' "$*"; }
 tests() { cargo test --workspace --locked --no-fail-fast "$@"; }
-run_with() { tests --config "target.'cfg(unix)'.runner=[$as_root'$1']" "${@:2}"; } # runner, arguments for cargo test
+run_with() { tests --config "target.'cfg(unix)'.runner=['$PWD/scripts/as-root.sh', '$1']" "${@:2}"; } # runner, arguments for cargo test
 
 step() { # name, command
     local name=$1 log=$logs/$1 from=$SECONDS

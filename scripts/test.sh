@@ -61,17 +61,9 @@ if [ "${1:-}" = --fast ]; then
     timed 'compiling the fuzzers' logged env CARGO_TARGET_DIR="$target/fuzz-check" \
         cargo check --locked --lib --tests --manifest-path tests/fuzz/Cargo.toml
 else
-    # Network namespaces and Docker engines of their own need root. Nothing is compiled as root: cargo only
-    # starts the finished test programs through sudo.
-    as_root=
-    if [ "$(id -u)" -ne 0 ] && command -v sudo >/dev/null && { [ -t 0 ] || sudo -n true 2>/dev/null; }; then
-        as_root="'$PWD/scripts/as-root.sh', "
-    fi
-    timed 'tests of whole networks' run --config "target.'cfg(unix)'.runner=[$as_root'$PWD/scripts/suites.sh']" \
+    timed 'tests of whole networks' run --config "target.'cfg(unix)'.runner=['$PWD/scripts/as-root.sh', '$PWD/scripts/suites.sh']" \
         --test networks --test tampering -- --skip adversary::
-    if [ -n "$as_root" ]; then
-        sudo chown -R --from=root "$(id -u):$(id -g)" "$target"
-    fi
+    [ "$(id -u)" -eq 0 ] || scripts/as-root.sh chown -R --from=root "$(id -u):$(id -g)" "$target"
 fi
 
 # `Running` and `Doc-tests` lines name a suite, `test result:` closes it; a suite that dies has no result.
