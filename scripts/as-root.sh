@@ -2,7 +2,8 @@
 # Runs a program as root, if sudo allows it, with the variables that tests read. Network namespaces and container engines of
 # their own need root. This is cargo's runner for such tests, so that nothing is compiled as root.
 set -euo pipefail
-if [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || { [ ! -t 0 ] && ! sudo -n true 2>/dev/null; }; then
+# sudo asks for a password on the terminal, which a background job has too.
+if [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || ! { true </dev/tty || sudo -n true; } 2>/dev/null; then
     exec "$@"
 fi
 keep=()
